@@ -14,7 +14,17 @@ import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import { setCallbacks } from "../../../base/set-callbacks.ts";
 import type { ServerCall } from "../../../wire/grpc/server-call.ts";
 import type { AuthInfo } from "../../state/auth/auth-info.ts";
-import { type CallType, ClientVersions } from "./client-versions.ts";
+
+/**
+ * Counts calls by the API version that the client reports, for etcd_server_client_requests_total. Clients choose the
+ * version string, so the number of distinct labels is limited. Further versions are counted as "other".
+ */
+
+/** The maximum number of distinct version labels. A real cluster sees a handful. */
+const VERSIONS_MAX = 100;
+/** A longer version string is counted as "other". A metadata value can be up to a megabyte. */
+const LENGTH_MAX = 100;
+const OTHER = "other";
 
 export interface CallGate {
   /** Returns the error that rejects the call, or undefined to admit it. `learnerMay` is true if learners serve it. */
@@ -181,4 +191,45 @@ export function wireError(error: unknown, method: string = ""): EtcdError {
   // Maintenance calls target this particular member, so Unavailable would only make the client retry them here.
   if (damage !== undefined && !method.startsWith("/etcdserverpb.Maintenance/")) return damageRefusal(damage);
   return textError(GrpcCode.Unknown, reasonOf(error));
+}
+
+type CallType = "unary" | "stream";
+
+interface Count {
+  readonly version: string;
+  unary: number;
+  stream: number;
+}
+
+/**
+ * Counts calls by the API version that the client reports, for etcd_server_client_requests_total. Clients choose the
+ * version string, so the number of distinct labels is limited. Further versions are counted as "other".
+ */
+export class ClientVersions {
+  readonly #counts = new Map<string, Count>();
+
+  /** Returns true if the version already has a counter of its own. */
+  has(version: string): boolean {
+    return this.#counts.has(version);
+  }
+
+  count(type: CallType, version: string): void {
+    const count = this.#counts.get(version) ?? this.#add(version);
+    count[type]++;
+  }
+
+  #add(version: string): Count {
+    const name = this.#counts.size < VERSIONS_MAX && version.length <= LENGTH_MAX ? version : OTHER;
+    const count = this.#counts.get(name) ?? { version: name, unary: 0, stream: 0 };
+    this.#counts.set(name, count);
+    return count;
+  }
+
+  /** Yields the non-zero counts. */
+  *[Symbol.iterator](): Generator<{ version: string; type: CallType; calls: number }> {
+    for (const { version, unary, stream } of this.#counts.values()) {
+      if (unary > 0) yield { version, type: "unary", calls: unary };
+      if (stream > 0) yield { version, type: "stream", calls: stream };
+    }
+  }
 }

@@ -4,17 +4,20 @@ import { latin1 } from "../../../base/bytes.ts";
 import type { Sequence } from "../../../base/collections/sequence.ts";
 import type { DeleteRangeRequest } from "../../../base/proto/generated/rpc.ts";
 import { putBytes, putInt64, sizeOfDelimited, sizeOfInt64 } from "../../../base/proto/writer.ts";
-import { liveInRange, SCANNED_PER_LIVE_KEY } from "../mvcc/live-entries.ts";
+import { WAIT_MS_MAX } from "../mvcc/backend.ts";
+import type { KeyEntry } from "../mvcc/key-entry.ts";
+import { type EntrySlice, liveInRange, SCANNED_PER_LIVE_KEY } from "../mvcc/live-entries.ts";
 import { StagedRun } from "../mvcc/staged-run.ts";
 import type { StagedWrite, Steps } from "../mvcc/staged-write.ts";
 import type { Store } from "../mvcc/store.ts";
 import type { WatchEvent } from "../mvcc/watch-event.ts";
 import { Applied, type WriteInSteps } from "./applied.ts";
 import { EncodedChunks } from "./encoded-chunks.ts";
-import { EncodedKvs } from "./encoded-kvs.ts";
 import { RangeHits } from "./range-hits.ts";
 import { putRevisionHeader, type ResponseHeaderEncoder, revisionHeaderSize } from "./response-header.ts";
 import { ResponseBudget, refuseWriteResponse } from "./response-limit.ts";
+
+const PREV_KVS_TAG = 0x1a;
 
 /** The outcome of a deletion, for its response. */
 export class DeleteRangeResult {
@@ -166,4 +169,57 @@ export function deleteRangeOpSize(result: DeleteRangeResult): number {
 
 export function putDeleteRangeOp(result: DeleteRangeResult, into: Uint8Array, at: number): number {
   return putRevisionHeader(into, putBody(result, into, at), result.revision);
+}
+
+/**
+ * The prev_kvs of a DeleteRangeResponse for very many keys, encoded while the keys are deleted: (1a length KeyValue)*.
+ */
+class EncodedKvs extends EncodedChunks {
+  readonly #responseBudget: ResponseBudget;
+
+  constructor(responseBudget: ResponseBudget) {
+    super();
+    this.#responseBudget = responseBudget;
+  }
+
+  /**
+   * Encodes the current KeyValue of each index entry, then yields the entries for deletion. Each slice is the entries
+   * for one turn, and is split further if disk reads are slow.
+   */
+  *before({ store, reader }: StagedWrite, slices: Iterable<EntrySlice>): Generator<EntrySlice, void, void> {
+    for (const slice of slices) {
+      if (slice.length === 0) yield slice;
+      for (let at = 0; at < slice.length;) {
+        const entries: KeyEntry[] = [];
+        const kvs: Uint8Array[] = [];
+        const { waitedMs } = store.backend;
+        for (; at < slice.length; at++) {
+          if (store.backend.waitedMs - waitedMs > WAIT_MS_MAX) break;
+          const entry = slice[at]!;
+          entries.push(entry);
+          kvs.push(store.storedAt(reader, entry.modMain, entry.modSub));
+        }
+        const size = sizeOf(kvs);
+        if (this.#responseBudget.take(size)) this.add(encoded(kvs, size));
+        else this.skip(size);
+        yield entries;
+      }
+    }
+  }
+}
+
+function sizeOf(kvs: readonly Uint8Array[]): number {
+  let size = 0;
+  for (const kv of kvs) size += 1 + sizeOfDelimited(kv.length);
+  return size;
+}
+
+function encoded(kvs: readonly Uint8Array[], size: number): Uint8Array {
+  const chunk = new Uint8Array(size);
+  let at = size;
+  for (let i = kvs.length - 1; i >= 0; i--) {
+    at = putBytes(chunk, at, kvs[i]!);
+    chunk[--at] = PREV_KVS_TAG;
+  }
+  return chunk;
 }

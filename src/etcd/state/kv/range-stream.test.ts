@@ -4,10 +4,12 @@ import { MapLeases } from "../../../../test/support/map-leases.ts";
 import { MemoryBackend } from "../../../../test/support/memory-backend.ts";
 import { latin1, utf8, utf8Text } from "../../../base/bytes.ts";
 import { crc32c } from "../../../base/crc32c.ts";
-import { RangeRequest, RangeStreamResponse, SortTarget } from "../../../base/proto/generated/rpc.ts";
+import { SpareMemory } from "../../../base/memory/spare-memory.ts";
+import { KeyValue } from "../../../base/proto/generated/kv.ts";
+import { RangeRequest, RangeResponse, RangeStreamResponse, SortTarget } from "../../../base/proto/generated/rpc.ts";
 import { CompactionStep } from "../mvcc/compaction.ts";
 import { Store } from "../mvcc/store.ts";
-import { adjustedChunkKeys, HELD_KV_BYTES, RangeStream } from "./range-stream.ts";
+import { adjustedChunkKeys, ChunkBytes, HELD_KV_BYTES, RangeStream } from "./range-stream.ts";
 import { ResponseHeaderEncoder } from "./response-header.ts";
 
 function streamed(store: Store, init: Partial<RangeRequest>, heldBytesMax = Number.POSITIVE_INFINITY): string[][] {
@@ -169,4 +171,24 @@ test("a chunk ends early once it exceeds its memory limit, and no key is lost", 
     assert.deepEqual(chunks.flat(), keys);
     for (const chunk of chunks) assert.ok(chunk.filter((key) => key >= "k1150").length <= 11);
   }
+});
+
+test("ChunkBytes encodes a KeyValue whose tag, length or body crosses a block boundary, and reuses its blocks", () => {
+  let blocks = 0;
+  const memory = new SpareMemory((length) => {
+    blocks++;
+    return new Uint8Array(length);
+  });
+  const chunk = new ChunkBytes(memory);
+  for (let first = 65_515; first < 65_540; first++) {
+    const kvs = [first, 150_000, 1].map((bytes) =>
+      KeyValue.create({ value: Uint8Array.from({ length: bytes }, (_, i) => i % 251) }),
+    );
+    for (const kv of kvs) chunk.add(KeyValue.encode(kv));
+    assert.equal(chunk.count, 3);
+    const into = new Uint8Array(chunk.bytes + 2);
+    assert.equal(chunk.moveTo(into, into.length - 1), 1);
+    assert.deepEqual(into, Uint8Array.from([0, ...RangeResponse.encode({ kvs }), 0]));
+  }
+  assert.equal(blocks, 4);
 });

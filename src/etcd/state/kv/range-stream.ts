@@ -6,13 +6,13 @@
  */
 import { keyAfter, latin1 } from "../../../base/bytes.ts";
 import { etcdError } from "../../../base/errors/etcd-error.ts";
+import type { SpareMemory } from "../../../base/memory/spare-memory.ts";
 import { type RangeRequest, SortTarget } from "../../../base/proto/generated/rpc.ts";
 import { putUint32, sizeOfDelimited } from "../../../base/proto/writer.ts";
 import { WAIT_MS_MAX } from "../mvcc/backend.ts";
 import { KeyValueReader } from "../mvcc/key-value.ts";
 import { CountCursor } from "../mvcc/ordered-keys.ts";
 import type { Store } from "../mvcc/store.ts";
-import { ChunkBytes } from "./chunk-bytes.ts";
 import {
   type Lender,
   listsLeasedKeys,
@@ -30,6 +30,10 @@ import { type ResponseHeaderEncoder, revisionHeaderSize } from "./response-heade
 export const HELD_KV_BYTES = 320;
 const FIRST_CHUNK_KEYS = 10;
 const SLICE: RangeSlice = { keys: 100, bytes: 256 * 1024, entries: 500 };
+/** Protobuf tag of `kvs`, field 2 of a RangeResponse. */
+const KVS_TAG = 0x12;
+const BLOCK_BYTES = 65_536;
+const TAG_AND_LENGTH_BYTES_MAX = 6;
 
 export class RangeStream {
   /**
@@ -214,4 +218,63 @@ export function adjustedChunkKeys(keys: number, chunkBytes: number, targetBytes:
   if (chunkBytes < Math.floor(targetBytes / 2)) return keys * 2;
   if (chunkBytes > targetBytes * 2) return Math.max(1, Math.floor(keys / 2));
   return keys;
+}
+
+/**
+ * Accumulates the KeyValues of one RangeStream chunk in wire format: (12 length KeyValue)*. They are stored in pooled
+ * buffers, so that streaming a gigabyte creates no garbage.
+ */
+export class ChunkBytes {
+  /** Number of KeyValues added. */
+  count = 0;
+  /** Total size of the KeyValues, including their tags and lengths. */
+  bytes = 0;
+  readonly #memory: SpareMemory;
+  readonly #blocks: Uint8Array[] = [];
+  readonly #head: Uint8Array = new Uint8Array(TAG_AND_LENGTH_BYTES_MAX);
+
+  constructor(memory: SpareMemory) {
+    this.#memory = memory;
+  }
+
+  get heldBytes(): number {
+    return this.#blocks.length * BLOCK_BYTES;
+  }
+
+  /** Copies an encoded KeyValue. */
+  add(kv: Uint8Array): void {
+    const head = this.#head;
+    let at = putUint32(head, head.length, kv.length);
+    head[--at] = KVS_TAG;
+    for (; at < head.length; at++) this.#lastBlock()[this.bytes++ % BLOCK_BYTES] = head[at]!;
+    for (let done = 0; done < kv.length;) {
+      const offset = this.bytes % BLOCK_BYTES;
+      const length = Math.min(kv.length - done, BLOCK_BYTES - offset);
+      this.#lastBlock().set(length === kv.length ? kv : kv.subarray(done, done + length), offset);
+      done += length;
+      this.bytes += length;
+    }
+    this.count++;
+  }
+
+  /** Returns the buffer that the next byte goes into, taking a new one from the pool if needed. */
+  #lastBlock(): Uint8Array {
+    const blocks = this.#blocks;
+    if (this.bytes === blocks.length * BLOCK_BYTES) blocks.push(this.#memory.take(BLOCK_BYTES));
+    return blocks[blocks.length - 1]!;
+  }
+
+  /** Writes all KeyValues so that they end at offset `end`, and empties this object. Returns their start offset. */
+  moveTo(into: Uint8Array, end: number): number {
+    const start = end - this.bytes;
+    let at = start;
+    for (const block of this.#blocks.splice(0)) {
+      into.set(block.subarray(0, Math.min(BLOCK_BYTES, end - at)), at);
+      at += BLOCK_BYTES;
+      this.#memory.giveBack(block);
+    }
+    this.count = 0;
+    this.bytes = 0;
+    return start;
+  }
 }

@@ -9,12 +9,12 @@
  */
 
 import { assert } from "../../../base/assert.ts";
-import { itemsOf, type Sequence } from "../../../base/collections/sequence.ts";
+import { itemsOf, lastAtOrBelow, type Sequence } from "../../../base/collections/sequence.ts";
 import type { KeyReader, LazyEntry } from "./backend.ts";
+import { KeyBlock } from "./key-block.ts";
 import { changeLease, type LeaseHooks } from "./lease-hooks.ts";
 import type { EntrySlice } from "./live-entries.ts";
 import { mainOf, REVISION_KEY_BYTES, subOf, writeRevisionKey } from "./revision-key.ts";
-import { StagedChanges } from "./staged-changes.ts";
 import type { Store } from "./store.ts";
 import { StoreCounts } from "./store-counts.ts";
 import { Tombstone } from "./tombstone.ts";
@@ -156,5 +156,73 @@ class StagedPut implements WatchEvent, LazyEntry {
 
   writeValue(into: Uint8Array, at: number): void {
     into.set(this.kv, at);
+  }
+}
+
+type StagedChange = WatchEvent & LazyEntry;
+
+/**
+ * The changes of a staged write, by sub revision. A deletion takes one byte: its key's slot in an index block, which
+ * identifies that key forever (`key-block.ts`). With one object each, two million deletions took 230 MB of heap.
+ *
+ *   sub revision   0       1  2  3     4  5
+ *   sources        [put]   [block A]   [block B]
+ *   starts         0       1           4
+ *   slots          -       7  2  9     0  1
+ */
+class StagedChanges implements Sequence<StagedChange> {
+  readonly #revision: number;
+  readonly #sources: (StagedChange | KeyBlock)[] = [];
+  readonly #starts: number[] = [];
+  #slots: Uint8Array = new Uint8Array(64);
+  #length = 0;
+  #bytes = 0;
+  /** Index of the last element of `#sources` that was read. Most reads are sequential. */
+  #cursor = 0;
+
+  constructor(revision: number) {
+    this.#revision = revision;
+  }
+
+  get length(): number {
+    return this.#length;
+  }
+
+  /** Total size of the changes' backend keys and values. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  addPut(put: StagedChange): void {
+    this.#add(put, 0, put);
+  }
+
+  addDeletion(tombstone: Tombstone): void {
+    this.#add(tombstone.block, tombstone.slot, tombstone);
+  }
+
+  #add(source: StagedChange | KeyBlock, slot: number, entry: LazyEntry): void {
+    if (source !== this.#sources.at(-1)) {
+      this.#sources.push(source);
+      this.#starts.push(this.#length);
+    }
+    if (this.#length === this.#slots.length) {
+      const slots = new Uint8Array(2 * this.#length);
+      slots.set(this.#slots);
+      this.#slots = slots;
+    }
+    this.#slots[this.#length++] = slot;
+    this.#bytes += entry.keyBytes + entry.valueBytes;
+  }
+
+  at(sub: number): StagedChange | undefined {
+    if (sub >= this.#length) return undefined;
+    const starts = this.#starts;
+    if (sub < starts[this.#cursor]! || sub >= (starts[this.#cursor + 1] ?? this.#length))
+      this.#cursor = lastAtOrBelow(starts, sub);
+    const source = this.#sources[this.#cursor]!;
+    return source instanceof KeyBlock
+      ? new Tombstone({ block: source, slot: this.#slots[sub]! }, this.#revision, sub)
+      : source;
   }
 }

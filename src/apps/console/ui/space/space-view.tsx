@@ -1,8 +1,9 @@
 /** The Space view: shows what fills the database, as a treemap and as tables. */
 import { ChevronRight, Inbox } from "lucide-preact";
 import type { VNode } from "preact";
+import { terminalText } from "../../../../base/text/terminal-text.ts";
 import { foldersOf, nameText } from "../../key-names.ts";
-import type { Space, Usage } from "../../protocol.ts";
+import type { DatabaseFile, Space, Usage } from "../../protocol.ts";
 import { Choice } from "../components/controls.tsx";
 import { Card, KeyLink, Meter, Name, PartialNote, Table } from "../components/layout.tsx";
 import { Empty, Loaded } from "../components/states.tsx";
@@ -10,7 +11,6 @@ import { bytesText, counted, numberText } from "../format.ts";
 import { useRead } from "../state/calls.ts";
 import { href, navigate, route } from "../state/route.ts";
 import { useStore } from "../state/store.ts";
-import { FileCards } from "./file-card.tsx";
 import { type Group, Treemap, weightOf } from "./treemap.tsx";
 
 const GROUPINGS: Readonly<Record<string, string>> = {
@@ -19,6 +19,7 @@ const GROUPINGS: Readonly<Record<string, string>> = {
   namespace: "Namespace",
   "resource,namespace": "Resource and namespace",
 };
+const RESOURCES_SHOWN = 6;
 
 export function SpaceView(): VNode {
   const { prefix = "", by = "prefix" } = useStore(route).query;
@@ -119,5 +120,60 @@ function Report({ space, groups }: { space: Space; groups: readonly Group[] }): 
         </Card>
       </div>
     </>
+  );
+}
+
+function FileCards({ file }: { file: DatabaseFile }): VNode {
+  const { endpoint, sizeBytes, quotaBytes, historyBytes, resources } = file;
+  const parts = [
+    { name: "Live data", bytes: file.liveBytes },
+    ...(historyBytes === undefined ? [] : [{ name: "History", bytes: historyBytes }]),
+    { name: historyBytes === undefined ? "History and overhead" : "Overhead", bytes: file.overheadBytes },
+    { name: "Free pages", bytes: file.freeBytes },
+  ];
+  const quota = quotaBytes === undefined ? "" : ` of a quota of ${bytesText(quotaBytes)}`;
+  const partsCard = (
+    <Card title="Database file" note={`${bytesText(sizeBytes)}${quota}, at ${terminalText(endpoint)}`}>
+      <Table
+        rows={parts}
+        rowKey={({ name }) => name}
+        columns={[
+          { title: "Part", kind: "wide", cell: ({ name }) => name },
+          { title: "Share", cell: ({ bytes }) => <Meter fraction={bytes / sizeBytes} /> },
+          { title: "Size", kind: "number", cell: ({ bytes }) => bytesText(bytes) },
+        ]}
+      />
+    </Card>
+  );
+  if (resources.length === 0) return partsCard;
+  return (
+    <div class="columns">
+      {partsCard}
+      <Card title="History and growth" note="of the largest resources">
+        <Table
+          rows={resources.filter(({ isRefused }, rank) => isRefused || rank < RESOURCES_SHOWN)}
+          rowKey={({ name }) => name}
+          columns={[
+            {
+              title: "Resource",
+              kind: "wide",
+              cell: ({ name, isRefused }) => (
+                <>
+                  {isRefused && <strong>Refused: </strong>}
+                  <span class="mono">{nameText(name)}</span>
+                </>
+              ),
+            },
+            { title: "Live", kind: "number", cell: ({ liveBytes }) => bytesText(liveBytes) },
+            { title: "History", kind: "number", cell: (resource) => bytesText(resource.historyBytes) },
+            {
+              title: "Per minute",
+              kind: "number",
+              cell: ({ growthBytesPerSecond: rate }) => `${rate < 0 ? "-" : "+"}${bytesText(60 * Math.abs(rate))}`,
+            },
+          ]}
+        />
+      </Card>
+    </div>
   );
 }

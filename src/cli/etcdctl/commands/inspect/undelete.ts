@@ -4,16 +4,20 @@ import { type Selection, selectionText } from "../../../../apps/inspect/selectio
 import { ALL_KEYS } from "../../../../apps/inspect/source/key-span.ts";
 import type { Source } from "../../../../apps/inspect/source/source.ts";
 import { applyUndelete } from "../../../../apps/inspect/undelete/apply.ts";
+import type { LeftOut } from "../../../../apps/inspect/undelete/left-out.ts";
 import { manifestsOf } from "../../../../apps/inspect/undelete/manifests.ts";
 import { planUndelete, type UndeletePlan } from "../../../../apps/inspect/undelete/plan.ts";
-import { readingText } from "../../../../apps/inspect/undelete/readings.ts";
+import { type Reading, readingText } from "../../../../apps/inspect/undelete/readings.ts";
 import type { Verdict } from "../../../../apps/inspect/undelete/rules.ts";
 import { listedItems } from "../../../../apps/inspect/undelete/skipped.ts";
 import { parseObjectKey } from "../../../../apps/kubernetes/object-key.ts";
 import { toYaml } from "../../../../apps/kubernetes/render.ts";
+import { changing } from "../../../../base/text/printed-command.ts";
 import { rawText } from "../../../../base/text/raw-text.ts";
+import { shellCommand } from "../../../../base/text/shell-quote.ts";
 import { terminalText } from "../../../../base/text/terminal-text.ts";
 import { EtcdError } from "../../../../client/errors.ts";
+import { repeatedCommand } from "../../../backup/history-commands.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import type { FlagSet } from "../../../cobra/flag-set.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
@@ -23,9 +27,11 @@ import { outputFormat, revisionFlag, rootsFlag, selectionOf } from "./inspect-ar
 import { Inspection } from "./inspection.ts";
 import { ADD_PREFIX_HINT, isKeyPrefix } from "./prefix-hint.ts";
 import { jsonLine, originText } from "./report-text.ts";
-import { leftOutCommand, readingCommand } from "./undelete-readings.ts";
 
 const OLDER_STATE_HINT = "choose an older state with --rev or --at.";
+/** The flags that a reading may widen. Labels and exclusions stay as the user gave them. */
+const WIDENED = /^--(prefix|all-namespaces|namespace|kind|name)(=|$)/;
+const NARROWING = /^--(exclude-[a-z-]+|selector)=/;
 
 export async function runUndelete(invocation: Invocation): Promise<void> {
   const { flags } = invocation;
@@ -194,4 +200,40 @@ function nextStep(plan: UndeletePlan): string {
     return `Nothing to restore. If keys are missing, ${OLDER_STATE_HINT}\n`;
   const hasObjects = plan.items.some(({ object }) => object.isReadable);
   return `Nothing was written. Add --yes to restore them${hasObjects ? ", or -w yaml to export them for kubectl" : ""}.\n`;
+}
+
+/** Repeats the user's command, including `--yes`, with the reading's selection and revision. */
+function readingCommand(invocation: Invocation, reading: Reading, format: string): string {
+  return commandFor(invocation, reading, { format, keeps: () => true });
+}
+
+/** Returns the command that shows the plan for keys that were left out, without the user's labels and exclusions. */
+function leftOutCommand(invocation: Invocation, leftOut: LeftOut, format: string): string {
+  return commandFor(invocation, leftOut, { format, keeps: (word) => !NARROWING.test(word) && word !== "--yes" });
+}
+
+function commandFor(
+  invocation: Invocation,
+  { selection, revision }: Pick<Reading, "selection" | "revision">,
+  { format, keeps }: { readonly format: string; readonly keeps: (word: string) => boolean },
+): string {
+  // `outputFormat()` has changed the flag's value.
+  const fixed = invocation.flags.changed("write-out") ? { "write-out": format } : {};
+  const [program, command, ...flags] = repeatedCommand(
+    { ...invocation, args: [] },
+    { ...fixed, rev: String(revision) },
+  );
+  const kept = flags.filter((word) => !WIDENED.test(word) && !word.startsWith("--at=") && keeps(word));
+  let words: readonly string[];
+  if ("objects" in selection) {
+    const { namespaces, kinds, names } = selection.objects;
+    const lists = Object.entries({ namespace: namespaces, kind: kinds, name: names });
+    const given = lists.flatMap(([name, values]) => (values === undefined ? [] : `--${name}=${values.join()}`));
+    words = [...(given.length > 0 ? given : ["--all-namespaces"]), ...kept];
+  } else {
+    const key = rawText("key" in selection ? selection.key : selection.prefix);
+    const options = "prefix" in selection ? ["--prefix", ...kept] : kept;
+    words = key.startsWith("-") ? [...options, "--", key] : [key, ...options];
+  }
+  return shellCommand(changing`${[program!, command!, ...words]}`);
 }

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ClientVersions } from "./client-versions.ts";
+import { ClientVersions } from "./call-gate.ts";
 
 test("calls are counted by type and client version", () => {
   const versions = new ClientVersions();
