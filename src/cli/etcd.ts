@@ -9,29 +9,32 @@
 
 import { readdirSync, readFileSync } from "node:fs";
 import { reasonOf } from "../base/errors/failure-reason.ts";
-import type { FileSystem } from "../base/io/file-system.ts";
+import type { LogFields } from "../base/io/logger.ts";
 import { NodeClock } from "../base/io/node/clock.ts";
 import { codeOf, fileErrorText } from "../base/io/node/file-error.ts";
 import { NodeFileSystem } from "../base/io/node/file-system.ts";
 import { reopenLogFiles } from "../base/io/node/log-reopening.ts";
 import { NodeRandom } from "../base/io/node/random.ts";
 import { keepOwnerOf } from "../base/io/node/service-owner.ts";
+import { type Problem, remedyFields, remedyLines, type Step } from "../base/remedy/problem.ts";
+import { StartRefusal } from "../etcd/disk/bootstrap-error.ts";
 import { dataDir } from "../etcd/disk/data-dir.ts";
 import { walExists } from "../etcd/disk/wal/wal-reader.ts";
 import type { ServerConfig } from "../etcd/member/config/config.ts";
 import { MemberRemovedError } from "../etcd/member/peer/peer-error.ts";
+import { parseUrlsMap } from "../etcd/state/membership/member-urls.ts";
 import { FORMER_ROOT_FILES } from "../recovery/rules/former-markers.ts";
 import { SET_ASIDE_FOLDER } from "../recovery/rules/markers.ts";
 import { DiscoveryError } from "../start/discovery/join-cluster.ts";
 import { startEtcdServer } from "../start/etcd-server.ts";
-import { fatalDamage, foreignDatabaseStep, nextStep } from "../start/next-step.ts";
+import { damageRemedy, fatalDamage, foreignDatabaseRemedy, type Machine, removalRemedy } from "../start/next-step.ts";
 import { ForeignDatabaseError, RecordedRemovalError, UnusableFilesError } from "../start/refusal.ts";
 import { readDefaultHost } from "./config/default-host.ts";
 import { locationRefusal } from "./config/location-check.ts";
 import type { MissedLocation } from "./config/missed-locations.ts";
 import { serverCommand } from "./config/server-command.ts";
 import { startFields } from "./config/start-fields.ts";
-import { failureAdvice, removalStep } from "./failure/failure-advice.ts";
+import { failureAdvice } from "./failure/failure-advice.ts";
 import { diskAdvice } from "./failure/system-advice.ts";
 import { restartWithLargerHeap } from "./larger-heap.ts";
 import { logProcessWarnings } from "./log/process-warnings.ts";
@@ -122,20 +125,20 @@ async function run(config: ServerConfig, logger: ServerLogger, missed: readonly 
     if (isStopping) return;
     logAsEtcd(error, config, logger);
     await exitIfDamaged(error, config, platform);
-    exitAfterFailedStart(error, config, logger);
+    const removal = isRemoval(error) ? await removalProblem(config, platform) : undefined;
+    await logger.settle();
+    exitAfterFailedStart(error, removal ?? failureAdvice(error, config), logger);
   }
   notifySystemd(process.env, logger);
   if (isNpmStart(process.env)) void printWelcome(server, config, logger);
   const reason = await server.ended;
   if (isStopping) return;
   if (reason instanceof MemberRemovedError) {
-    warnOfRemoval(config, logger);
+    warnOfRemoval(logger);
     await server.close();
+    const { remedy } = await removalProblem(config, platform);
     await logger.settle();
-    logger.fatal("the member was removed from its cluster, and it stops", {
-      error: reason.message,
-      "next-step": removalStep(config),
-    });
+    logLast(logger, "the member was removed from its cluster, and it stops", { error: reason.message }, remedy);
     process.exit(0);
   }
   await exitIfDamaged(reason, config, platform);
@@ -159,34 +162,32 @@ async function reopenLogs(logger: ServerLogger): Promise<void> {
 async function exitIfDamaged(
   error: unknown,
   config: ServerConfig,
-  { logger, ...machine }: { fileSystem: FileSystem; clock: NodeClock; logger: ServerLogger },
+  { logger, ...machine }: Machine & { readonly logger: ServerLogger },
 ): Promise<void> {
   if (error instanceof ForeignDatabaseError) {
-    const step = await foreignDatabaseStep(config, machine.fileSystem, error.clusterCase);
+    const remedy = await foreignDatabaseRemedy(config, machine.fileSystem, error);
     await logger.settle();
-    logger.fatal("the member's database is another cluster's, and it stops", {
-      error: error.message,
-      "next-step": step,
-    });
+    logLast(logger, "the member's database is another cluster's, and it stops", { error: error.message }, remedy);
     process.exit(1);
   }
   const damage = fatalDamage(error, config);
   if (damage === undefined) return;
-  const clusterCase = error instanceof UnusableFilesError ? error.clusterCase : undefined;
-  const step = await nextStep(damage, config, machine, clusterCase);
+  const remedy = await damageRemedy(damage, config, machine, error instanceof UnusableFilesError ? error : undefined);
   await logger.settle();
-  logger.fatal("the member's data is damaged, and it stops", { error: reasonOf(error), "next-step": step });
+  logLast(logger, "the member's data is damaged, and it stops", { error: reasonOf(error) }, remedy);
   process.exit(1);
 }
 
 function exitAfterFailure(reason: unknown, config: ServerConfig, logger: ServerLogger): never {
-  const advice = failureAdvice(reason, config);
-  logger.fatal("the member failed and stops", {
-    error: reasonOf(reason),
-    cause: advice?.cause,
-    "next-step": advice?.step,
-  });
+  const problem = failureAdvice(reason, config);
+  logLast(logger, "the member failed and stops", { error: reasonOf(reason), cause: problem?.summary }, problem?.remedy);
   process.exit(1);
+}
+
+/** Logs the last line. On a terminal the remedy follows as text, from which a command is easier to copy. */
+function logLast(logger: ServerLogger, message: string, fields: LogFields, remedy: readonly Step[] = []): void {
+  logger.fatal(message, { ...fields, ...remedyFields(remedy) });
+  if (remedy.length > 0 && process.stderr.isTTY) writeError(`\n${remedyLines(remedy, "").join("\n")}\n`);
 }
 
 /** Logs etcd's lines for a failed start, which scripts wait for. They rarely name the cause, so ours follows them. */
@@ -200,8 +201,7 @@ function logAsEtcd(error: unknown, config: ServerConfig, logger: ServerLogger): 
       error: error.message,
     });
     logger.warn("do not reuse discovery token; generate a new one to bootstrap a cluster");
-  } else if (error instanceof MemberRemovedError || error instanceof RecordedRemovalError)
-    warnOfRemoval(config, logger);
+  } else if (isRemoval(error)) warnOfRemoval(logger);
   else if (damage !== undefined)
     logger.error(damage.part === "wal" ? "failed to read WAL, cannot be repaired" : "failed to open database", {
       error: reasonOf(error),
@@ -210,18 +210,30 @@ function logAsEtcd(error: unknown, config: ServerConfig, logger: ServerLogger): 
 }
 
 /** Logs why the server did not start and what to do about it, then exits with status 1. */
-function exitAfterFailedStart(error: unknown, config: ServerConfig, logger: ServerLogger): never {
-  const advice = failureAdvice(error, config);
-  logger.fatal(advice === undefined ? "failed to start" : `failed to start: ${advice.cause}`, {
-    error: reasonOf(error),
-    "next-step": advice?.step,
-  });
+function exitAfterFailedStart(error: unknown, problem: Problem | undefined, logger: ServerLogger): never {
+  if (problem === undefined) logLast(logger, "failed to start", { error: reasonOf(error) });
+  else if (error instanceof StartRefusal)
+    logLast(logger, "failed to start", { error: problem.summary }, problem.remedy);
+  else logLast(logger, `failed to start: ${problem.summary}`, { error: reasonOf(error) }, problem.remedy);
   process.exit(1);
 }
 
-function warnOfRemoval(config: ServerConfig, logger: ServerLogger): void {
+function isRemoval(error: unknown): boolean {
+  return error instanceof MemberRemovedError || error instanceof RecordedRemovalError;
+}
+
+async function removalProblem(config: ServerConfig, machine: Machine): Promise<Problem> {
+  const listed = parseUrlsMap(config.initialCluster);
+  const initialCluster = listed.ok ? listed.members : new Map();
+  return {
+    summary: "the member was removed from its cluster",
+    remedy: await removalRemedy({ ...config, initialCluster }, machine),
+  };
+}
+
+function warnOfRemoval(logger: ServerLogger): void {
   logger.warn("server error", { error: new MemberRemovedError().message });
-  logger.warn("data-dir used by this member must be removed", { "next-step": removalStep(config) });
+  logger.warn("data-dir used by this member must be removed");
 }
 
 /**
@@ -235,11 +247,8 @@ function inspectDataDir(dir: string, logger: ServerLogger): boolean {
     names = readdirSync(dir).sort();
   } catch (error) {
     if (codeOf(error) !== "ENOENT") {
-      logger.fatal("failed to list data directory", {
-        dir,
-        error: `open ${dir}: ${fileErrorText(error)}`,
-        "next-step": diskAdvice(codeOf(error), { flag: "--data-dir", path: dir }).step,
-      });
+      const { remedy } = diskAdvice(codeOf(error), { flag: "--data-dir", path: dir });
+      logLast(logger, "failed to list data directory", { dir, error: `open ${dir}: ${fileErrorText(error)}` }, remedy);
       return false;
     }
   }

@@ -1,17 +1,18 @@
 /** Asks the backup archive whether a starting member is empty beside a backup, or older than its backup. */
-import { resolve } from "node:path";
 import { reasonOf } from "../base/errors/failure-reason.ts";
+import type { Step } from "../base/remedy/problem.ts";
 import { BootstrapError } from "../etcd/disk/bootstrap-error.ts";
-import type { MemberConfig } from "../etcd/member/config/member-config.ts";
+import { ARCHIVE_PROBLEM, memberPlace } from "../etcd/member/config/member-place.ts";
 import { parseOrigin } from "../recovery/backup/lineage/origin.ts";
 import type { BackupLead } from "../recovery/backup/repair/backup-lead.ts";
 import type { Facts } from "../recovery/rules/facts.ts";
 import { RESTORE_TERM } from "../recovery/rules/findings.ts";
 import { warnOfMissingDirectory } from "./join/worker-archive.ts";
-import type { RepairArchive, RepairEnvironment } from "./repair/repair-environment.ts";
+import type { RepairEnvironment } from "./repair/repair-environment.ts";
 
-const EMPTY_START =
-  "To start an empty cluster, use another --backup-url, or start once with --backup-refuse-empty-start=false.";
+export const EMPTY_START: Step = {
+  text: "To start an empty cluster, use another --backup-url, or start once with --backup-refuse-empty-start=false.",
+};
 
 /**
  * Returns how far the backup is ahead of the member's WAL, or undefined if it is not. A member with data does not
@@ -42,33 +43,19 @@ export function leadText({ dirs, log }: Facts, { history, index }: BackupLead): 
 }
 
 /**
- * A member without data must not found a new cluster if a backup exists. Returns the error text, or undefined if the
- * cluster may be founded. Creates no files, so that the suggested restore command finds the data directory empty.
+ * A member without data must not found a new cluster if a backup exists. Returns the steps that restore it, or
+ * undefined if the cluster may be founded. Creates no files, so that the restore finds the data directory empty.
  */
-export async function emptyStartRefusal(environment: RepairEnvironment): Promise<string | undefined> {
+export async function findRestoreSteps(environment: RepairEnvironment): Promise<readonly Step[] | undefined> {
   const { config, backup } = environment;
   if (backup === undefined || !config.backupRefuseEmptyStart) return undefined;
-  const advice = await restoreAdvice(config, backup);
-  if (advice === undefined) {
-    await warnOfMissingDirectory(config, environment);
-    return undefined;
-  }
-  return (
-    `${config.dataDir} has no data, but --backup-url holds a backup. Check that the volume is mounted. ${EMPTY_START} ` +
-    "If its cluster has other members, restoring this one alone splits it: while they have a quorum, start it with " +
-    `--join=THEIR_CLIENT_URLS and --join-replace instead. ${advice}`
-  );
-}
-
-async function restoreAdvice(config: MemberConfig, backup: RepairArchive): Promise<string | undefined> {
-  const { name, walDir } = config;
-  const flags = [
-    `--member=${name}`,
-    `--data-dir=${resolve(config.dataDir)}`,
-    ...(walDir === "" ? [] : [`--wal-dir=${resolve(walDir)}`]),
-  ];
-  return await backup.restoreAdvice(flags).catch((cause: unknown) => {
+  const steps = await backup.restoreAdvice(memberPlace(config)).catch((cause: unknown) => {
     const reason = `--backup-url cannot be checked for a backup: ${reasonOf(cause)}`;
-    throw new BootstrapError(`${config.dataDir} has no data, and ${reason}. ${EMPTY_START}`, { cause });
+    throw new BootstrapError(`${config.dataDir} has no data, and ${reason}. ${EMPTY_START.text}`, {
+      cause,
+      problem: ARCHIVE_PROBLEM,
+    });
   });
+  if (steps === undefined) await warnOfMissingDirectory(config, environment);
+  return steps;
 }

@@ -9,7 +9,7 @@ import { BootstrapError } from "../etcd/disk/bootstrap-error.ts";
 import { Snapshotter } from "../etcd/disk/snap/snapshotter.ts";
 import { repairWal } from "../etcd/disk/wal/repair.ts";
 import type { IntactLog } from "../etcd/disk/wal/wal-check.ts";
-import { problemText } from "../etcd/disk/wal/wal-problem.ts";
+import { lockOf, problemText } from "../etcd/disk/wal/wal-problem.ts";
 import { skipLogTo } from "../etcd/member/bootstrap/bootstrap.ts";
 import { entryCheck } from "../etcd/member/entry-check.ts";
 import { confStateOf } from "../etcd/state/membership/conf-state-json.ts";
@@ -43,7 +43,7 @@ export async function acceptCopy({ environment, survey, found, memory }: Round):
   await writeMarker(environment, "walMark", { ...mark, doubtIndex: isAlone ? 0 : 1 });
   if (log.hasHole) {
     const cut = await repairWal(fileSystem, dirs.wal, logger, { cutsHole: true });
-    if (!cut.ok) throw new BootstrapError(`failed to repair the WAL: ${problemText(cut.problem)}`);
+    if (!cut.ok) throw new BootstrapError(`failed to repair the WAL: ${problemText(cut.problem)}`, lockOf(cut.problem));
   }
   if (isAhead) await continueFromDatabase(environment, readLog, database);
   return memory;

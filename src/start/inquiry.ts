@@ -5,7 +5,10 @@
  */
 
 import { sleep } from "../base/io/clock.ts";
+import { remedyText, type Step, withLead } from "../base/remedy/problem.ts";
+import { recoverCluster } from "../base/remedy/procedures.ts";
 import { firstStartTimeoutMs } from "../etcd/member/config/member-config.ts";
+import { backupPlace, memberPlace } from "../etcd/member/config/member-place.ts";
 import type { MaintenanceAction } from "../etcd/member/metrics/maintenance-metrics.ts";
 import type { FetchedCluster } from "../etcd/member/peer/peer-requests.ts";
 import { staticMembers } from "../etcd/state/membership/bootstrap-members.ts";
@@ -15,7 +18,7 @@ import type { Assessment, Observed } from "../recovery/rules/findings.ts";
 import type { Mode } from "../recovery/rules/mode.ts";
 import { newlyListed } from "../recovery/rules/site.ts";
 import type { Survey } from "../recovery/survey/survey.ts";
-import { emptyStartRefusal, findBackupLead, leadText } from "./backup-evidence.ts";
+import { findBackupLead, findRestoreSteps, leadText } from "./backup-evidence.ts";
 import { searchCluster } from "./join/cluster-search.ts";
 import { otherPeerUrls } from "./join/join-environment.ts";
 import { findOldCluster } from "./join/lone-founder.ts";
@@ -25,7 +28,7 @@ import { newcomerVerdict } from "./join/rules/newcomer.ts";
 import { findOwnEntry } from "./join/rules/rejoin-safety.ts";
 import { classifyFounders } from "./join/rules/rival-cluster.ts";
 import type { FormerIdentity } from "./join/set-aside.ts";
-import { vouchCommand } from "./next-step.ts";
+import { vouchOrRecover } from "./next-step.ts";
 import { awaitOwnAddress } from "./own-address.ts";
 import { findReplacement, type Replacement } from "./repair/database-repair.ts";
 import { memberLists, PEER_RETRY_MS, PEER_WAIT_MS_MAX, probeAll, whileListening } from "./repair/peer-search.ts";
@@ -33,7 +36,7 @@ import { type RepairEnvironment, RepairRefusal } from "./repair/repair-environme
 import { awaitRestoredPeers } from "./restored-start.ts";
 import type { Answers, Question } from "./rules/start-table.ts";
 import {
-  forcedRivalText,
+  forcedRivalError,
   hasQuorumWithout,
   isDialedBy,
   isDialedByQuorum,
@@ -98,6 +101,10 @@ export class Inquiry {
   identity: FormerIdentity;
   /** Text for the operator that explains why the most recent answer prevents a start or a repair. */
   obstacle: string | undefined;
+  /** Set if another member was forced to become the cluster. */
+  splitRefusal: Error | undefined;
+  /** How to restore the backup that an empty member has found. */
+  restoreSteps: readonly Step[] | undefined;
   cluster: FetchedCluster | undefined;
   search: Awaited<ReturnType<typeof searchCluster>> | undefined;
   replacement: Replacement | undefined;
@@ -126,10 +133,10 @@ export class Inquiry {
     const finders: { readonly [Name in Question]: () => Promise<Answers[Name]> } = {
       dialed: () => this.#isDialed(),
       search: () => this.#search(),
-      archived: async () => this.#recordObstacle(await emptyStartRefusal(this.round.environment)),
+      archived: () => this.#isArchived(),
       founders: () => this.#founders(),
       quorum: () => this.#hasQuorum(),
-      split: async () => this.#recordObstacle(await forcedRivalText(this.round.environment, this.identity)),
+      split: () => this.#wouldSplit(),
       cloned: () => this.#isCloned(),
       reached: () => this.#isReached(),
       outgrown: () => this.#outgrown(),
@@ -254,15 +261,29 @@ export class Inquiry {
         await sleep(clock, PEER_RETRY_MS);
       }
       // The wait for a quorum has no timeout, so its log messages include what the operator can do.
-      const recovery = "stop all members, and run `etcdutl recover` on their directories";
-      const vouching = `run ${vouchCommand(config)} and restart this member if the running members have the newest data. Otherwise `;
-      const hint = `if the quorum is lost for good, ${found.log === "short" && found.database === "intact" ? vouching : ""}${recovery}`;
+      const recovery = recoverCluster({ member: memberPlace(config), backup: backupPlace(config) });
+      const hint = remedyText([
+        { text: "Start the other members." },
+        ...(found.log === "short" && found.database === "intact"
+          ? vouchOrRecover(config)
+          : withLead("If the quorum is lost for good,", recovery)),
+      ]);
       const waiting = found.standing === "removed" ? logger : logger.with({ damage: found.logProblem, hint });
       this.cluster = await awaitMembershipVerdict({ ...environment, logger: waiting }, listed, instance);
       if (this.cluster === undefined) return "none";
       this.identity = { ...this.identity, clusterId: this.cluster.clusterId };
       return "held";
     });
+  }
+
+  async #isArchived(): Promise<boolean> {
+    this.restoreSteps = await findRestoreSteps(this.round.environment);
+    return this.restoreSteps !== undefined;
+  }
+
+  async #wouldSplit(): Promise<boolean> {
+    this.splitRefusal = await forcedRivalError(this.round.environment, this.identity);
+    return this.splitRefusal !== undefined;
   }
 
   async #isOutrun(): Promise<boolean> {

@@ -13,6 +13,7 @@ import { BootstrapError } from "../etcd/disk/bootstrap-error.ts";
 import { makeDurableDirectory } from "../etcd/disk/data-dir.ts";
 import type { StoredData } from "../etcd/member/bootstrap/bootstrap.ts";
 import type { MemberConfig } from "../etcd/member/config/member-config.ts";
+import { emptyMemberProblem } from "../etcd/member/config/member-place.ts";
 import type { MemberNetwork } from "../etcd/member/member-parts.ts";
 import type { MaintenanceAction } from "../etcd/member/metrics/maintenance-metrics.ts";
 import { Follower } from "../features/standby/standby.ts";
@@ -26,7 +27,7 @@ import { absenceWatch, isWitnessedMove } from "./absence-watch.ts";
 import type { Inquiry, Round } from "./inquiry.ts";
 import { markSnapshotUsed } from "./join/first-state.ts";
 import { formerAlarmsJob } from "./join/former-alarms.ts";
-import { mayReplace } from "./join/join-environment.ts";
+import { mayReplace, voterEndpoints } from "./join/join-environment.ts";
 import { incarnationJob } from "./join/readmission.ts";
 import { successorWatch } from "./join/rejoin.ts";
 import { rejoinCheck } from "./join/rejoin-check.ts";
@@ -37,7 +38,7 @@ import { SelfPromotion } from "./join/self-promotion.ts";
 import { proofCause } from "./rules/start-doubt.ts";
 import type { Launch } from "./rules/start-table.ts";
 import type { RunningMember } from "./running-member.ts";
-import { forcedRivalText } from "./running-quorum.ts";
+import { forcedRivalError } from "./running-quorum.ts";
 import { searchesForCluster } from "./start-mode.ts";
 import { doubtJob } from "./vote-doubt.ts";
 
@@ -104,7 +105,9 @@ export async function planLaunch(launch: Launch, inquiry: Inquiry, hasForceFlag:
       async joinExisting(planned) {
         const cluster = joined ?? (await usual.joinExisting(planned));
         if (cluster.localId === erasedId)
-          throw new BootstrapError(`member ${idHex(erasedId)} has already been bootstrapped, and has lost its data`);
+          throw new BootstrapError(`member ${idHex(erasedId)} has already been bootstrapped, and has lost its data`, {
+            problem: emptyMemberProblem(config, voterEndpoints(cluster.members, config.name)),
+          });
         // DIVERGES: etcd lets a member that has lost its data vote under its old ID at once.
         const voters = cluster.members.filter(({ id, isLearner }) => id !== cluster.localId && !isLearner);
         if (hasRun(cluster.localId, cluster.members)) outcome.newcomer = { formerVoters: voters.map(({ id }) => id) };
@@ -207,8 +210,8 @@ function createAttach({ round, backupLead, identity }: Inquiry, outcome: Outcome
     // Members that are forced at the same time have not seen each other so far. Once they run, their peer ports
     // respond.
     const requireNoSplit = async (): Promise<void> => {
-      const text = config.forceNewCluster ? await forcedRivalText(environment, identity) : undefined;
-      if (text !== undefined) throw new BootstrapError(text);
+      const refusal = config.forceNewCluster ? await forcedRivalError(environment, identity) : undefined;
+      if (refusal !== undefined) throw refusal;
     };
     if (!searchesForCluster(config)) return { ready: member.ready.then(requireNoSplit) };
     for (const action of actions) member.metrics.maintenance.count(action);

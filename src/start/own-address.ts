@@ -9,8 +9,11 @@ import { idHex } from "../base/bytes.ts";
 import { urlTexts } from "../base/go/go-url.ts";
 import { sleep } from "../base/io/clock.ts";
 import { ignoreFileError } from "../base/io/discard.ts";
+import { remedyText, withLead } from "../base/remedy/problem.ts";
+import { vouch } from "../base/remedy/procedures.ts";
 import { changing } from "../base/text/printed-command.ts";
 import { shellCommand } from "../base/text/shell-quote.ts";
+import { memberPlace } from "../etcd/member/config/member-place.ts";
 import { waitLog } from "../etcd/member/wait-log.ts";
 import { quorumOf } from "../etcd/state/membership/reconfig-check.ts";
 import { etcdctlWords } from "../recovery/login/printed-commands.ts";
@@ -20,7 +23,6 @@ import { type JoinEnvironment, voterEndpoints } from "./join/join-environment.ts
 import type { ClusterSighting } from "./join/rules/cluster-recognition.ts";
 import type { FormerIdentity } from "./join/set-aside.ts";
 import { recoveryHint } from "./listeners/peer-url-warning.ts";
-import { vouchCommand } from "./next-step.ts";
 import { probeAll, whileListening } from "./repair/peer-search.ts";
 import { isMemberAt, OLD_ADDRESS_TIMEOUT_MS } from "./running-quorum.ts";
 
@@ -64,8 +66,11 @@ export function awaitOwnAddress(
       if (isAdvertised && dialers.size > 0) return true;
       await requestVouch(environment).catch(ignoreFileError);
       const hint = isAdvertised
-        ? "check --listen-peer-urls, the name and the firewall. To run a copy as a cluster of its own, start it once with " +
-          `--force-new-cluster. If those URLs lead only to a ready member, and ${LAST_COPY}, run ${vouchCommand(config)}`
+        ? remedyText([
+            { text: "Check --listen-peer-urls, the name and the firewall." },
+            { text: "To run a copy as a cluster of its own, start it once with --force-new-cluster." },
+            ...withLead(`If those URLs lead only to a ready member, and ${LAST_COPY},`, vouch(memberPlace(config))),
+          ])
         : movedHint(environment, own, voters);
       logWait(`member ${idHex(own.memberId)} has the peer URLs ${stored.join()}, which do not lead here`, hint);
     }
@@ -79,9 +84,12 @@ function movedHint(
 ): string {
   const peerUrls = urlTexts(config.advertisePeerUrls).join();
   const missing = quorumOf(members.filter(({ isLearner }) => !isLearner).length) - voters.length;
-  if (missing > 0 && voters.length === 0) return recoveryHint({ config }, peerUrls);
+  if (missing > 0 && voters.length === 0) return recoveryHint(config);
   if (missing > 0)
-    return `correct the flags, or start the other members. If one cannot return, this member has moved, and ${LAST_COPY}, run ${vouchCommand(config)}`;
+    return remedyText([
+      { text: "Correct the flags, or start the other members." },
+      ...withLead(`If one cannot return, this member has moved, and ${LAST_COPY},`, vouch(memberPlace(config))),
+    ]);
   const others = voters[0]!.members.filter(({ id }) => id !== memberId);
   const needsLogin = isAuthEnabled && (config.joinUser !== "" || config.joinCert === "");
   const etcdctl = etcdctlWords(config, { endpoint: voterEndpoints(others, "").join(), needsLogin });

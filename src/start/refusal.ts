@@ -1,13 +1,17 @@
-/** Builds the error for a refused start. The error's class determines the advice that is printed for the operator. */
+/** Builds the error for a refused start. It carries the remedy, or for unusable files the facts that choose one. */
+
 import { resolve } from "node:path";
 import { idHex } from "../base/bytes.ts";
 import { DamageError } from "../base/errors/damage-error.ts";
 import { urlTexts } from "../base/go/go-url.ts";
 import { sleep } from "../base/io/clock.ts";
+import { remedyText, type Step, withLead } from "../base/remedy/problem.ts";
+import { checkVolume, finishRestore, replaceMember } from "../base/remedy/procedures.ts";
 import { changing } from "../base/text/printed-command.ts";
 import { shellCommand } from "../base/text/shell-quote.ts";
-import { BootstrapError } from "../etcd/disk/bootstrap-error.ts";
+import { BootstrapError, StartRefusal } from "../etcd/disk/bootstrap-error.ts";
 import { RESTORE_MARK } from "../etcd/disk/data-dir.ts";
+import { backupPlace, emptyMemberProblem, joinFacts, memberPlace } from "../etcd/member/config/member-place.ts";
 import { quorumOf } from "../etcd/state/membership/reconfig-check.ts";
 import { parseOrigin } from "../recovery/backup/lineage/origin.ts";
 import { markerPath } from "../recovery/markers/marker-file.ts";
@@ -15,12 +19,15 @@ import { asidePath } from "../recovery/markers/set-aside.ts";
 import { type Facts, isFaulty, type Owner } from "../recovery/rules/facts.ts";
 import { findSwappedMembers, foreignText, knownVoters } from "../recovery/rules/findings.ts";
 import { newlyListed } from "../recovery/rules/site.ts";
+import { EMPTY_START } from "./backup-evidence.ts";
 import type { Inquiry, Round } from "./inquiry.ts";
-import { mayReplace, otherPeerUrls } from "./join/join-environment.ts";
-import { mayBeReadmitted, recordRemoval } from "./join/readmission.ts";
+import { mayReplace, otherPeerUrls, voterEndpoints } from "./join/join-environment.ts";
+import { recordRemoval } from "./join/readmission.ts";
+import { placeOf } from "./join/rejoin.ts";
+import { findOwnEntry } from "./join/rules/rejoin-safety.ts";
 import type { FormerIdentity } from "./join/set-aside.ts";
 import { ListenError } from "./listeners/listeners.ts";
-import { type ClusterCase, choiceCommand, recoveryStep } from "./next-step.ts";
+import { type ClusterCase, type PeerReport, rebuildWithBackup, removalRemedy } from "./next-step.ts";
 import { memberLists, PEER_RETRY_MS, probeMembers, whileListening } from "./repair/peer-search.ts";
 import type { RepairEnvironment } from "./repair/repair-environment.ts";
 import type { RefusingRow, Situation } from "./rules/start-table.ts";
@@ -40,12 +47,14 @@ export class RecordedRemovalError extends BootstrapError {}
  * The member's files cannot be used. The advice to the operator depends on the state of the other members
  * (`clusterCase`).
  */
-export class UnusableFilesError extends BootstrapError {
+export class UnusableFilesError extends BootstrapError implements PeerReport {
   readonly clusterCase: ClusterCase;
+  readonly clientUrls: readonly string[];
 
-  constructor(message: string, clusterCase: ClusterCase, options?: ErrorOptions) {
+  constructor(message: string, { clusterCase, clientUrls = [] }: PeerReport, options?: ErrorOptions) {
     super(message, options);
     this.clusterCase = clusterCase;
+    this.clientUrls = clientUrls;
   }
 }
 
@@ -77,25 +86,33 @@ const REFUSALS: { readonly [Row in RefusingRow]: (inquiry: Inquiry) => Error | P
     ),
   // DIVERGES: etcd runs as the member that owns the data, so two processes may vote under one ID.
   swappedData: ({ round }) => new BootstrapError(swapText(round)),
-  misplacedWal: ({ round }) => new BootstrapError(round.found.logProblem),
-  unsupportedDatabase: ({ round }) => new BootstrapError(round.found.databaseProblem),
+  misplacedWal: ({ round }) => new BootstrapError(round.found.logProblem!),
+  unsupportedDatabase: ({ round }) => new BootstrapError(round.found.databaseProblem!),
 
   damagedWithoutWal: missingWalError,
   restoredPeersDial: rivalClusterError,
   erasedData: (inquiry) =>
     inquiry.round.survey.nearbyData === undefined
       ? missingWalError(inquiry)
-      : new BootstrapError(inquiry.round.found.logProblem),
+      : new BootstrapError(inquiry.round.found.logProblem!),
   backupGone: ({ round: { survey } }) =>
-    new BootstrapError(
-      `this member has moved its data to ${asidePath(survey.dirs.root, survey.markers.aside.value!.folder)} to restore its backup, ` +
-        "but finds none to restore. Check --backup-url, its volume and --initial-cluster-from-backup. To begin an empty " +
-        `cluster, run: ${shellCommand(changing`rm -f ${resolve(markerPath(survey, "aside"))}`)}`,
+    new StartRefusal(
+      `this member has moved its data to ${asidePath(survey.dirs.root, survey.markers.aside.value!.folder)} to restore its backup, but finds none to restore`,
+      [
+        ...checkVolume("--backup-url"),
+        { text: "The restore also needs --initial-cluster-from-backup." },
+        {
+          text: "To begin an empty cluster instead, run:",
+          command: changing`rm -f ${resolve(markerPath(survey, "aside"))}`,
+        },
+      ],
     ),
-  emptyBesideBackup: ({ obstacle }) => new BootstrapError(obstacle),
-  foundedAlready: (inquiry) =>
+  emptyBesideBackup: emptyBesideBackupError,
+  foundedAlready: async (inquiry) =>
     inquiry.answers.founders === "known"
-      ? new BootstrapError(`${nameOf(inquiry.identity)} has already been bootstrapped`)
+      ? new BootstrapError(`${nameOf(inquiry.identity)} has already been bootstrapped`, {
+          problem: emptyMemberProblem(inquiry.round.environment.config, await otherClientUrls(inquiry)),
+        })
       : rivalClusterError(inquiry),
 
   forcedOutgrown: (inquiry) =>
@@ -121,7 +138,7 @@ const REFUSALS: { readonly [Row in RefusingRow]: (inquiry: Inquiry) => Error | P
         "Start without that flag to go on with them, or stop them first to give up their data",
     ),
   // DIVERGES: in etcd each forced member becomes a cluster of its own, with the same cluster ID.
-  forcedElsewhere: ({ obstacle }) => new BootstrapError(obstacle),
+  forcedElsewhere: ({ splitRefusal }) => splitRefusal!,
   forceBehindBackup: behindBackupError,
   forceOnDamage: unusableFilesError,
 
@@ -135,18 +152,19 @@ const REFUSALS: { readonly [Row in RefusingRow]: (inquiry: Inquiry) => Error | P
   lostWal: unusableFilesError,
 
   outdatedDatabase: unusableFilesError,
-  restoredWithoutPeers: ({ round, identity }) =>
-    new BootstrapError(
-      `${round.survey.dirs.root} was restored, but the other members still run with the data from before, and know ${nameOf(identity)}. ` +
-        "To restore the cluster, stop them and restore them too. To keep their data, give this member " +
-        "--join=CLIENT_URL_OF_ANOTHER_MEMBER and --join-replace, and then an empty directory",
+  restoredWithoutPeers: async (inquiry) =>
+    new StartRefusal(
+      `${inquiry.round.survey.dirs.root} was restored, but the other members still run with the data from before, and know ${nameOf(inquiry.identity)}`,
+      [
+        ...withLead("To restore the cluster,", finishRestore()),
+        ...withLead("To keep their data instead,", await replacement(inquiry)),
+      ],
     ),
   // DIVERGES: etcd runs a second cluster at an address that the clients of the first cluster still use.
-  restoredAgainstQuorum: ({ round }) =>
-    new BootstrapError(
-      `${round.survey.dirs.root} was restored as a cluster of one, but the other members of its old cluster are running and have a quorum. ` +
-        "To give up their data, stop them first. To keep it, give this member " +
-        "--join=CLIENT_URL_OF_ANOTHER_MEMBER and --join-replace, and then an empty directory",
+  restoredAgainstQuorum: async (inquiry) =>
+    new StartRefusal(
+      `${inquiry.round.survey.dirs.root} was restored as a cluster of one, but the other members of its old cluster are running and have a quorum`,
+      [{ text: "To give up their data, stop them first." }, ...withLead("To keep it,", await replacement(inquiry))],
     ),
   damagedDatabase: unusableFilesError,
   standIn: runningCloneError,
@@ -170,7 +188,7 @@ export async function unusableFilesError(inquiry: Inquiry): Promise<Error> {
     });
   const { part, text } = found.problem!;
   const place = { part, path: part === "wal" ? dirs.wal : dirs.db, offset: -1, reason: text };
-  return new UnusableFilesError(text, await findClusterCase(inquiry), { cause: new DamageError(text, place) });
+  return new UnusableFilesError(text, await askPeers(inquiry), { cause: new DamageError(text, place) });
 }
 
 /**
@@ -186,13 +204,47 @@ function missingWalError(inquiry: Inquiry): Promise<Error> {
 
 /** DIVERGES: etcd founds a second cluster, which accepts writes. */
 function rivalClusterError({ round }: Inquiry): Error {
-  const { dirs } = round.survey;
-  return new BootstrapError(
-    `${dirs.root} has no data, but other members were restored, or run another cluster, so it founds none. ` +
-      "After a restore, run the line that it has printed for this member. To join them without one, add " +
-      "--join=CLIENT_URL_OF_ANOTHER_MEMBER. If they have lost their majority, use `etcdutl recover` there. " +
-      "To begin an empty cluster, stop them first",
+  return new StartRefusal(
+    `${round.survey.dirs.root} has no data, but other members were restored, or run another cluster, so it founds none`,
+    [
+      ...withLead("After a restore,", finishRestore()),
+      ...withLead(
+        "To join them without one,",
+        replaceMember(memberPlace(round.environment.config), joinFacts(round.environment.config)),
+      ),
+      {
+        text: "If they have lost their majority, `etcdctl doctor` prints how to recover them. To begin an empty cluster, stop them first.",
+      },
+    ],
   );
+}
+
+async function emptyBesideBackupError(inquiry: Inquiry): Promise<Error> {
+  const { config } = inquiry.round.environment;
+  const clientUrls = await otherClientUrls(inquiry);
+  const restore = withLead("If no member has data left,", inquiry.restoreSteps!);
+  const replace = withLead(
+    "If its cluster has other members, and they have a quorum,",
+    replaceMember(memberPlace(config), joinFacts(config, clientUrls)),
+  );
+  return new StartRefusal(`${config.dataDir} has no data, but --backup-url holds a backup`, [
+    ...(config.initialCluster.size > 1 ? [...replace, ...restore] : [...restore, ...replace]),
+    ...withLead("Do neither if its data may still be there.", checkVolume("--data-dir")),
+    EMPTY_START,
+  ]);
+}
+
+async function replacement(inquiry: Inquiry): Promise<Step[]> {
+  const { config } = inquiry.round.environment;
+  return replaceMember(memberPlace(config), joinFacts(config, await otherClientUrls(inquiry)));
+}
+
+/** Asks the members in --initial-cluster for the client URLs of the other voters in this member's cluster. */
+async function otherClientUrls({ round: { environment } }: Inquiry): Promise<string[]> {
+  const { config } = environment;
+  const lists = await memberLists(environment, []);
+  const own = lists.find(({ members }) => findOwnEntry(placeOf(config), members) !== undefined);
+  return voterEndpoints(own?.members ?? [], config.name);
 }
 
 function behindBackupError(inquiry: Inquiry): Error {
@@ -203,24 +255,31 @@ function behindBackupError(inquiry: Inquiry): Error {
     return new BootstrapError(
       `${dirs.root} is a copy of ${nameOf(identity)}, which still runs and writes to this --backup-url: give the copy another one, or none`,
     );
-  const step = recoveryStep(environment.config, inquiry.backupLead!.index);
+  const archivedIndex = inquiry.backupLead!.index;
   const [cause, flag] = inquiry.round.mode.force ? ["--force-new-cluster", " without that flag"] : ["this start", ""];
+  const rebuild = rebuildWithBackup(environment.config, { archivedIndex, isAlone: true });
+  const start = { text: `Then start the member again${flag}.` };
   const origin = parseOrigin(survey.markers.origin.value);
   // After a restore, each side may have writes that the other lacks, and only the operator knows which ones count.
-  if (!Number.isFinite(inquiry.backupLead!.index) && origin?.kind === "history")
-    return new BootstrapError(
-      `${inquiry.obstacle}. To go on with this directory, and leave the restored cluster's writes in the backup, run ` +
-        `${choiceCommand(environment.config, origin.history)}, and start the member again. To go on with the restored ` +
-        `cluster's data, and set this directory's aside, ${step}${flag}`,
-    );
-  return new BootstrapError(
-    `${cause} would leave acknowledged writes behind: ${inquiry.obstacle}. ` +
-      `To keep them, ${step}${flag}. To give them up, use another --backup-url`,
-  );
+  if (!Number.isFinite(archivedIndex) && origin?.kind === "history")
+    return new StartRefusal(inquiry.obstacle!, [
+      { text: "Each side may have writes that the other lacks, so choose one." },
+      {
+        text: "To go on with this directory, and leave the restored cluster's writes in the backup, run:",
+        command: changing`etcdutl backup choose ${backupPlace(environment.config)!.url} --history=${origin.history}`,
+      },
+      ...withLead("To go on with the restored cluster's data, and set this directory's aside,", rebuild),
+      start,
+    ]);
+  return new StartRefusal(`${cause} would leave acknowledged writes behind: ${inquiry.obstacle}`, [
+    ...withLead("To keep them,", rebuild),
+    start,
+    { text: "To give them up, use another --backup-url." },
+  ]);
 }
 
 async function foreignDatabaseError(inquiry: Inquiry): Promise<Error> {
-  return new ForeignDatabaseError(foreignText(inquiry.round.survey), await findClusterCase(inquiry));
+  return new ForeignDatabaseError(foreignText(inquiry.round.survey), await askPeers(inquiry));
 }
 
 async function removedError({ round, identity }: Inquiry): Promise<Error> {
@@ -271,23 +330,11 @@ async function recordAndLogRemoval(environment: RepairEnvironment, identity: Own
   const { config, logger } = environment;
   if (!searchesForCluster(config)) return;
   await recordRemoval(environment, identity);
-  const move = (root: string, pattern: string): string => {
-    const target = resolve(root, `removed-${idHex(identity.memberId)}`);
-    // The glob pattern stays unquoted, so that the shell expands it.
-    const source = `${shellCommand(changing`mv ${resolve(root)}`)}/${pattern}`;
-    return `${shellCommand(changing`mkdir ${target}`)} && ${source} ${shellCommand([target])}`;
-  };
-  const moves = [...(config.walDir === "" ? [] : [move(config.walDir, "*.wal")]), move(config.dataDir, "member")];
-  // If its flags list no other member, the emptied member would found a second cluster, and immediately if a supervisor
-  // restarts it. So the hint then asks for --join first.
-  const isListed = config.join.length > 0 || config.initialCluster.size > 1;
   logger.warn("this member was removed from its cluster, and stays out", {
     reason: mayReplace(config)
       ? "no peer shows a successor with its name and peer URLs"
       : "only --join-replace lets it rejoin by itself",
-    hint: mayBeReadmitted(config)
-      ? "to make it a member again, delete its pod, or start it with another --join-incarnation"
-      : `to make it a member again, ${isListed ? "" : "first add --join=CLIENT_URL_OF_ANOTHER_MEMBER to its flags, then "}start it after: ${moves.join(" && ")}`,
+    hint: remedyText(await removalRemedy(config, environment)),
   });
 }
 
@@ -302,21 +349,22 @@ async function awaitListeners(environment: RepairEnvironment, { memberId, member
   }
 }
 
-/** Probes the peers to find out which advice fits a member with unusable files. `next-step.ts` has the texts. */
-async function findClusterCase({ round, identity }: Inquiry): Promise<ClusterCase> {
+/** Probes the peers to find out which advice fits a member with unusable files. `next-step.ts` chooses the steps. */
+async function askPeers({ round, identity }: Inquiry): Promise<PeerReport> {
   const { environment, ports, survey, found } = round;
   const { clock, config } = environment;
   const isForeign = found.origin === "foreign";
   const own = isForeign ? { ...identity, members: [] } : identity;
   const ownUrls = urlTexts(config.advertisePeerUrls);
-  const ask = async (dialers: ReadonlySet<string>): Promise<ClusterCase | undefined> => {
-    if (await isRunningElsewhere(environment, own)) return "clone";
+  const ask = async (dialers: ReadonlySet<string>): Promise<PeerReport | undefined> => {
+    if (await isRunningElsewhere(environment, own)) return { clusterCase: "clone" };
     await (round.logEnd === undefined ? sleep(clock, DIALER_URLS_WAIT_MS) : awaitListeners(environment, own));
     const lists = await memberLists(environment, [...otherPeerUrls(own.members, config), ...dialers]);
     for (const list of lists) {
       const holder = list.members.find(({ peerURLs }) => peerURLs.some((url) => ownUrls.includes(url)));
       if (holder === undefined || (own.clusterId !== 0n && list.clusterId !== own.clusterId)) continue;
-      return (await hasQuorumWithout(environment, { ...list, memberId: holder.id })) ? "quorum" : "no-quorum";
+      const hasQuorum = await hasQuorumWithout(environment, { ...list, memberId: holder.id });
+      return { clusterCase: hasQuorum ? "quorum" : "no-quorum", clientUrls: voterEndpoints(list.members, holder.name) };
     }
     return undefined;
   };
@@ -327,6 +375,6 @@ async function findClusterCase({ round, identity }: Inquiry): Promise<ClusterCas
   );
   if (seen !== undefined) return seen;
   const voters = knownVoters(survey, found);
-  if (voters !== "unknown") return voters === "one" ? "alone" : "no-quorum";
-  return config.initialCluster.size > 1 || config.join.length > 0 ? "no-quorum" : "unknown";
+  if (voters !== "unknown") return { clusterCase: voters === "one" ? "alone" : "no-quorum" };
+  return { clusterCase: config.initialCluster.size > 1 || config.join.length > 0 ? "no-quorum" : "unknown" };
 }

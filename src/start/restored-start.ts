@@ -8,10 +8,13 @@ import { idHex } from "../base/bytes.ts";
 import { sleep } from "../base/io/clock.ts";
 import { withClosing } from "../base/io/closing.ts";
 import { Metadata } from "../base/proto/generated/etcdserver.ts";
+import { remedyText, withLead } from "../base/remedy/problem.ts";
+import { finishRestore, replaceMember } from "../base/remedy/procedures.ts";
 import { requireUnlocked } from "../etcd/disk/data-dir.ts";
 import { segmentFileName } from "../etcd/disk/wal/format/file-name.ts";
 import { Wal } from "../etcd/disk/wal/wal.ts";
 import { readWal } from "../etcd/disk/wal/wal-reader.ts";
+import { joinFacts, memberPlace } from "../etcd/member/config/member-place.ts";
 import { waitLog } from "../etcd/member/wait-log.ts";
 import type { Survey } from "../recovery/survey/survey.ts";
 import type { JoinEnvironment } from "./join/join-environment.ts";
@@ -40,14 +43,18 @@ const LINGER_MS = 400;
 const STAGING_FOLDER = "adopting";
 
 export function awaitRestoredPeers(environment: JoinEnvironment, own: RestoredMember): Promise<RestoredStep> {
-  const { clock, activity } = environment;
+  const { clock, config, activity } = environment;
   activity?.noteData("restored");
   activity?.begin("waiting", "it was restored, and starts together with the other restored members");
   const endMs = clock.now() + (hasDerivedId(own) ? DERIVED_ID_WAIT_MS : Number.POSITIVE_INFINITY);
   const others = own.members.filter(({ id, isLearner }) => id !== own.memberId && !isLearner);
-  const hint =
-    "to restore the cluster, stop each member that has other data or none, and run the line that the restore has printed " +
-    "for it. To keep the data of a cluster that runs, replace this member instead (runbook: One member is lost)";
+  const hint = remedyText([
+    ...withLead("To restore the cluster,", finishRestore()),
+    ...withLead(
+      "To keep the data of a cluster that runs, stop this member instead.",
+      replaceMember(memberPlace(config), joinFacts(config)),
+    ),
+  ]);
   const logWait = waitLog(environment, "waiting for the other restored members", hint);
   // This member's probes carry headers that identify it as restored. An empty peer whose --initial-cluster lists only
   // itself has no other way to learn of the restore.

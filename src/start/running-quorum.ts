@@ -4,9 +4,13 @@
  */
 import { urlTexts } from "../base/go/go-url.ts";
 import { sleep } from "../base/io/clock.ts";
+import { withLead } from "../base/remedy/problem.ts";
+import { recoverCluster, replaceMember } from "../base/remedy/procedures.ts";
+import { StartRefusal } from "../etcd/disk/bootstrap-error.ts";
+import { joinFacts, memberPlace } from "../etcd/member/config/member-place.ts";
 import type { Member } from "../etcd/state/membership/member.ts";
 import { quorumOf } from "../etcd/state/membership/reconfig-check.ts";
-import { type JoinEnvironment, otherPeerUrls } from "./join/join-environment.ts";
+import { type JoinEnvironment, otherPeerUrls, voterEndpoints } from "./join/join-environment.ts";
 import type { PeerState } from "./join/rules/bootstrap-step.ts";
 import type { ClusterSighting } from "./join/rules/cluster-recognition.ts";
 import { findForcedRival } from "./join/rules/rival-cluster.ts";
@@ -64,21 +68,24 @@ export function isMemberAt(url: string, state: PeerState, { clusterId, memberId 
 }
 
 /**
- * For a start with --force-new-cluster, describes a cluster that another member of the same cluster has become. Returns
+ * For a start with --force-new-cluster, returns the refusal if another member has already become the cluster. Returns
  * undefined if none runs, or if this is a copy at other peer URLs, which is meant to be a second cluster.
  */
-export async function forcedRivalText(environment: JoinEnvironment, own: FormerIdentity): Promise<string | undefined> {
+export async function forcedRivalError(environment: JoinEnvironment, own: FormerIdentity): Promise<Error | undefined> {
   const { config } = environment;
   if (!own.members.some((member) => member.id === own.memberId && hasOwnUrl(environment, member))) return undefined;
   const listed = [...config.initialCluster].flatMap(([name, urls]) => (name === config.name ? [] : urls));
   const urls = new Set([...otherPeerUrls(own.members, config), ...listed]);
   const rival = findForcedRival(own, await probeAll(environment, urls, OLD_ADDRESS_TIMEOUT_MS));
   if (rival === undefined) return undefined;
-  return (
-    `--force-new-cluster would split the cluster: ${rival.members.map(({ name }) => name).join(", ")} already runs it ` +
-    "without this member. The flag is for one member only. To go on with that cluster, replace this member (runbook: " +
-    "One member is lost). If this member may have later writes, stop all, and run `etcdutl recover` on their directories"
-  );
+  const member = memberPlace(config);
+  const join = joinFacts(config, voterEndpoints(rival.members, config.name));
+  const names = rival.members.map(({ name }) => name).join(", ");
+  return new StartRefusal(`--force-new-cluster would split the cluster: ${names} already runs it without this member`, [
+    { text: "The flag is for one member only: remove it here." },
+    ...withLead("To go on with that cluster, keep this member's data directory, and", replaceMember(member, join)),
+    ...withLead("If this member may have later writes,", recoverCluster({ member })),
+  ]);
 }
 
 /** Like `hasQuorumWithout()`, but checks the cluster of any peer that dials this member within `patienceMs`. */

@@ -5,6 +5,9 @@
  */
 
 import { ignoreFileError } from "../base/io/discard.ts";
+import { remedyText, withLead } from "../base/remedy/problem.ts";
+import { vouch } from "../base/remedy/procedures.ts";
+import { memberPlace } from "../etcd/member/config/member-place.ts";
 import type { Member } from "../etcd/member/member.ts";
 import { type Job, periodicJob } from "../etcd/member/upkeep/job.ts";
 import { waitLog } from "../etcd/member/wait-log.ts";
@@ -16,7 +19,7 @@ import type { Facts } from "../recovery/rules/facts.ts";
 import type { Findings } from "../recovery/rules/findings.ts";
 import type { JoinEnvironment } from "./join/join-environment.ts";
 import { newcomerVerdict } from "./join/rules/newcomer.ts";
-import { noQuorumStep, vouchStep } from "./next-step.ts";
+import { rebuildWithBackup } from "./next-step.ts";
 import { probeMembers } from "./repair/peer-search.ts";
 import { type LogEvidence, voteDoubt } from "./rules/start-doubt.ts";
 import { OLD_ADDRESS_TIMEOUT_MS } from "./running-quorum.ts";
@@ -78,7 +81,16 @@ export function doubtJob(environment: JoinEnvironment, member: DoubtingMember, g
     // Vouching would give up the backup's later writes, which a recovery keeps.
     const mayVouch = given.archivedIndex === 0 && doubts?.isConfirmed === false;
     if (mayVouch) await requestVouch(environment).catch(ignoreFileError);
-    logWait(reason, mayVouch ? vouchStep(config) : noQuorumStep(config, given.archivedIndex));
+    const otherwise = mayVouch
+      ? withLead(
+          "If one cannot return, and this member's data was only moved, or the running members have the newest data that is left,",
+          vouch(memberPlace(config)),
+        )
+      : withLead(
+          "If one is lost for good, or all run and elect no leader,",
+          rebuildWithBackup(config, { archivedIndex: given.archivedIndex, isAlone: false }),
+        );
+    logWait(reason, remedyText([{ text: "Start the other members." }, ...otherwise]));
   });
   return {
     start() {

@@ -8,6 +8,7 @@ import { cpSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { FileError } from "../../src/base/io/file-system.ts";
+import { remedyText } from "../../src/base/remedy/problem.ts";
 import { failureAdvice } from "../../src/cli/failure/failure-advice.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../src/etcd/member/config/default-config.ts";
 import type { ProcessMember } from "../real/process-cluster.ts";
@@ -26,12 +27,17 @@ const FAST = ["--heartbeat-interval=30", "--election-timeout=300"];
 async function lastLine(
   { cluster }: OperatedCluster,
   member: ProcessMember,
-): Promise<{ text: string; step: string; pasted: string[] }> {
+): Promise<{ text: string; step: string; command: string; pasted: string[] }> {
   await until(() => member.process === undefined, `${member.name} exits`, LIMIT_MS);
   const line = JSON.parse(cluster.log(member).trimEnd().split("\n").at(-1)!) as Record<string, string>;
   assert.deepEqual([member.unexpectedEnd, line.level], ["1", "fatal"]);
   const step = line["next-step"] ?? "";
-  return { text: `${line.msg} ${line.cause ?? ""}`, step, pasted: step.split("`").filter((_, at) => at % 2 === 1) };
+  return {
+    text: `${line.msg} ${line.cause ?? ""}`,
+    step,
+    command: line.command ?? "",
+    pasted: step.split("`").filter((_, at) => at % 2 === 1),
+  };
 }
 
 function joinFlags(pasted: string, { url }: ProcessMember): string[] {
@@ -95,7 +101,7 @@ test("the printed command replaces a generated key that is damaged", async (t) =
   for (const name of ["cert.pem", "key.pem"]) writeFileSync(join(generated, name), "damaged");
   const flags = ["--peer-auto-tls", `--listen-peer-urls=${member.address.peerUrl.replace("http", "https")}`];
   operated.start(member, flags);
-  await operated.paste((await lastLine(operated, member)).pasted[0]!);
+  await operated.paste((await lastLine(operated, member)).command);
   operated.start(member, flags);
   await operated.serving(member);
 });
@@ -112,9 +118,9 @@ test("the printed steps bring back a member that has lost its data or its member
     await cluster.stop(c, "SIGTERM");
     rmSync(c.dataDir, { recursive: true });
     operated.start(c, ["--election-timeout=30000"]);
-    const { text, pasted } = await lastLine(operated, c);
+    const { text, command } = await lastLine(operated, c);
     assert.match(text, /its data directory is empty/);
-    operated.start(c, [...flags, ...joinFlags(pasted[0]!, a)]);
+    operated.start(c, [...flags, ...(await operated.flagsOf(command))]);
     await operated.serving(c);
   });
 
@@ -127,12 +133,12 @@ test("the printed steps bring back a member that has lost its data or its member
     };
     await eventually("the removal", remove, LIMIT_MS);
     operated.start(b);
-    const { text, pasted } = await lastLine(operated, b);
+    const { text, command, pasted } = await lastLine(operated, b);
     assert.match(text, /was removed from its cluster/);
     assert.match(cluster.log(b), /"server error","error":"the member has been permanently removed from the cluster"/);
     // The flags come first, since a supervisor may start the member as soon as it is empty.
-    await operated.paste(pasted[1]!);
-    operated.start(b, joinFlags(pasted[0]!, a));
+    await operated.paste(command);
+    operated.start(b, [pasted[0]!]);
     await operated.logged(b, JOINED);
   });
 });
@@ -222,8 +228,10 @@ test("the advice for a disk error names the directory that it concerns", () => {
     ["EDQUOT", "/logs/wal/0.tmp", /volume of \/logs\/wal, or enlarge/],
     ["EIO", "/my data/member/snap/db", /volume of \/my data with `dmesg`/],
     ["EMFILE", "/my data/member", /ulimit -n/],
-  ] as const)
-    assert.match(failureAdvice(new Error("wrapped", { cause: new FileError("open", path, code) }), config)!.step, step);
+  ] as const) {
+    const { remedy } = failureAdvice(new Error("wrapped", { cause: new FileError("open", path, code) }), config)!;
+    assert.match(remedyText(remedy), step);
+  }
 });
 
 test("a variable conflicts with its flag only if their values differ", () => {

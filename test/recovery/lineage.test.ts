@@ -196,7 +196,7 @@ test("a member with a backup makes its first start, refuses an empty one, and pr
   const { message } = await refusal(start());
   assert.equal(existsSync(dataDir), false);
   assert.match(message, /has other members.*--join-replace/);
-  assert.equal((await pasted(/run: (.*)/.exec(message)![1]!)).code, 0);
+  assert.equal((await pasted(/`(etcdutl [^`]*)`/.exec(message)![1]!)).code, 0);
   assert.equal(await live("later"), "real");
 });
 

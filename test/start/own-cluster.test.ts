@@ -15,6 +15,7 @@ import { until } from "../support/until.ts";
 const RISK_CHECK_MS = 3000;
 
 const after = (text: string | undefined, lead: string): string => text!.slice(text!.lastIndexOf(lead) + lead.length);
+const quoted = (text: string | undefined): string => text!.split("`")[1]!;
 
 async function startThree(operator: OperatedCluster, flags: string[]) {
   const members = await operator.plan(3);
@@ -56,7 +57,7 @@ describe("a member recognizes its own cluster", { concurrency: 2, skip: SKIP_WIT
     operator.start(c, [AUTO]);
     await until(() => c.unexpectedEnd === "1", "it exits again", LIMIT_MS);
     assert.equal((await client.cluster.list({ linearizable: true })).members.length, 2);
-    await operator.paste(after((await operator.logged(c, "stays out")).hint, "after: "));
+    await operator.paste(quoted((await operator.logged(c, "stays out")).hint));
     operator.start(c, [AUTO]);
     await requireData(operator, c);
   });
@@ -148,7 +149,7 @@ describe("a member recognizes its own cluster", { concurrency: 2, skip: SKIP_WIT
     await stopAll();
     for (const member of members) await move(member);
     for (const member of members) operator.start(member, [AUTO]);
-    const command = after((await operator.logged(a, "etcdutl recover")).hint, "run: ");
+    const command = quoted((await operator.logged(a, "etcdutl recover")).hint);
     const [finding] = await operator.doctor(a, "--dial-timeout=1s --command-timeout=1s");
     await stopAll();
     assert.ok(JSON.stringify(finding!.remedy).includes(command), "doctor has the same command");

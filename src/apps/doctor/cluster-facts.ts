@@ -4,8 +4,11 @@
  */
 
 import { DIFFERS_PREFIX, reportedDamage } from "../../base/errors/damage-refusal.ts";
+import type { Step } from "../../base/remedy/problem.ts";
+import { withLead } from "../../base/remedy/problem.ts";
+import { recoverMovedCluster, replaceMember } from "../../base/remedy/procedures.ts";
 import { changing, reading } from "../../base/text/printed-command.ts";
-import type { Etcdctl, Step } from "./finding.ts";
+import type { Etcdctl } from "./finding.ts";
 import { activeLabels, type Labels, type Metrics, metricValue } from "./metrics.ts";
 import {
   type EndpointSurvey,
@@ -227,18 +230,6 @@ export function workingEndpoint(survey: Survey, except?: MemberSurvey): string {
   return ((intact.find(isServing) ?? voters.find(isServing) ?? voters[0])?.endpoint ?? survey.endpoints[0]!).url;
 }
 
-/** Returns the etcdutl flags that restore a member in place, into its own data directory. */
-export function restoreFlags({ name }: Pick<MemberSurvey, "name">): string[] {
-  return [`--member=${name || "NAME"}`, "--data-dir=DATA_DIR"];
-}
-
-export function identityFlags(member: MemberSurvey): string[] {
-  return [
-    `--name=${member.name || "NAME"}`,
-    `--initial-advertise-peer-urls=${member.peerUrls.join(",") || "PEER_URL"}`,
-  ];
-}
-
 /** Returns the IDs of the members for which an alarm of this type is raised. */
 export function alarmedIds(survey: Survey, type: "NOSPACE" | "CORRUPT"): string[] {
   const alarms = responding(survey).flatMap(({ state }) => state.alarms);
@@ -292,32 +283,26 @@ export function isReplaceable(survey: Survey, member: MemberSurvey): boolean {
 }
 
 /**
- * Returns the step that replaces a member, or advises against a replacement that cannot work. `lead` starts the
+ * Returns the steps that replace a member, or advises against a replacement that cannot work. `lead` starts the
  * sentence, for example "If its data is lost,".
  */
-export function replaceStep(survey: Survey, member: MemberSurvey, lead: string): Step {
+export function replaceSteps(survey: Survey, member: MemberSurvey, lead: string): Step[] {
   if (!isReplaceable(survey, member))
-    return {
-      text:
-        `Do not stop or empty ${nameOf(member)}: a replacement needs a quorum of the other voters, and none was seen. ` +
-        "Bring back those that are down, or add a third voter to two. Then run doctor again.",
-    };
+    return [
+      {
+        text:
+          `Do not stop or empty ${nameOf(member)}: a replacement needs a quorum of the other voters, and none was seen. ` +
+          "Bring back those that are down, or add a third voter to two. Then run doctor again.",
+      },
+    ];
   const url = workingEndpoint(survey, member);
   const isTls = survey.endpoints.some((endpoint) => endpoint.url === url && endpoint.port.isTls);
-  if (rejoinsByItself(survey, member))
-    return {
-      text:
-        `${lead} start it on an empty data directory: with --initial-cluster-state=auto it rejoins by itself. ` +
-        'If it does not, read its log, and see "One member is lost" in the runbook.',
-    };
   const given = /^(https?|unixs?):/.test(url) ? url : `${isTls ? "https" : "http"}://${url}`;
   // The new member cannot use this machine's port-forward, so it needs the advertised URL.
   const advertised = responding(survey).find(({ endpoint }) => endpoint.url === url)?.clientUrls[0];
   const join = survey.isForwarded ? (advertised ?? given) : given;
-  return {
-    text: `${lead} start etcd-ts in its place on an empty data directory, with its usual flags and:`,
-    command: changing`etcd ${identityFlags(member)} --join=${join} --join-replace ${joinCredentials(survey, isTls)}`,
-  };
+  const isAuto = rejoinsByItself(survey, member);
+  return withLead(lead, replaceMember(member, { urls: [join], credentials: joinCredentials(survey, isTls), isAuto }));
 }
 
 /**
@@ -387,14 +372,7 @@ export function peerCertificateStep(etcdctl: Etcdctl): Step {
   };
 }
 
-/**
- * Returns the recovery step for members with new peer URLs. `member update` needs a quorum, which the stale stored URLs
- * prevent once most members have moved.
- */
-export function movedMembersStep(name: string): Step {
-  const identity = [`--name=${name || "NAME"}`, "--initial-advertise-peer-urls=NEW_PEER_URL"];
-  return {
-    text: "If most members have new peer URLs, they cannot form a quorum. Stop them all, and print a plan for recovery:",
-    command: reading`etcdutl recover DATA_DIR --data-dir=NEW_DATA_DIR ${identity}`,
-  };
+export function movedMembersSteps(name: string): Step[] {
+  const steps = recoverMovedCluster({ name, peerUrls: ["NEW_PEER_URL"] });
+  return withLead("If most members have new peer URLs, they cannot form a quorum.", steps);
 }

@@ -1,26 +1,16 @@
 /** The result types of doctor's checks. Their texts contain names from the cluster, so escape them for display. */
+import type { Problem } from "../../base/remedy/problem.ts";
 import type { Survey } from "./survey.ts";
 
 /** `critical` means that requests fail, data is at risk, or the next failure stops the cluster. */
 export type Severity = "critical" | "warning";
 
-export interface Step {
-  readonly text: string;
-  /**
-   * The command's unquoted words, to be passed to `shellCommand()`. Words in capitals, such as DATA_DIR, are
-   * placeholders.
-   */
-  readonly command?: readonly string[];
-}
-
-export interface Finding {
+export interface Finding extends Problem {
   /** A stable identifier for scripts. docs/reference/doctor-json.md lists all codes. */
   readonly code: string;
   readonly severity: Severity;
   readonly memberId?: string;
-  readonly summary: string;
   readonly evidence: readonly string[];
-  readonly remedy: readonly Step[];
 }
 
 /** A check, or a part of it, that could not run. */

@@ -1,4 +1,5 @@
 /** Runs the checks of `doctor --migration` and reaches a verdict. Like the regular report, the result is plain data. */
+import type { Step } from "../../base/remedy/problem.ts";
 import {
   checkDowngrade,
   checkFlags,
@@ -15,7 +16,7 @@ import {
 } from "./checks/migration.ts";
 import { migrationSteps } from "./checks/migration-steps.ts";
 import { isStandby, nameOf, notCheckedReason } from "./cluster-facts.ts";
-import type { Etcdctl, Finding, Step } from "./finding.ts";
+import type { Etcdctl, Finding } from "./finding.ts";
 import type { CheckReport, Report } from "./report.ts";
 import { isResponding } from "./survey.ts";
 

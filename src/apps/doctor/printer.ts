@@ -1,10 +1,11 @@
 /** Formats a report as 100-column text or as JSON. */
 
+import { remedyLines } from "../../base/remedy/problem.ts";
 import { alignedColumns } from "../../base/text/aligned-columns.ts";
 import { humanBytes } from "../../base/text/human-bytes.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
 import { terminalText } from "../../base/text/terminal-text.ts";
-import { wrappedCommand, wrappedText } from "../../base/text/wrapped-text.ts";
+import { wrappedText } from "../../base/text/wrapped-text.ts";
 import type { Finding } from "./finding.ts";
 import type { CheckReport, MemberReport, Report, ReportedActivity } from "./report.ts";
 
@@ -97,10 +98,7 @@ export function findingLines({ severity, summary, code, evidence, remedy }: Find
   return [
     wrappedText(`${summary} [${code}]`, `${severity.toUpperCase()}: `),
     ...evidence.map((line) => wrappedText(line, "  - ")),
-    ...remedy.flatMap(({ text, command }) => [
-      wrappedText(text, "  "),
-      ...(command === undefined ? [] : [wrappedCommand(command, "    ")]),
-    ]),
+    ...remedyLines(remedy, "  "),
   ];
 }
 

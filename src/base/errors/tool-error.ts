@@ -1,4 +1,5 @@
 /** The error by which a command fails with a message, an exit status and a hint. */
+import { remedyLines, type Step } from "../remedy/problem.ts";
 import { ExitCode } from "./exit-code.ts";
 
 /** Makes the program print `Error: <message>` and exit with `status`. */
@@ -16,5 +17,9 @@ export class ToolError extends Error {
   withHint(hint: string): this {
     this.hint = hint;
     return this;
+  }
+
+  withRemedy(remedy: readonly Step[]): this {
+    return this.withHint(remedyLines(remedy, "  ").join("\n").trimStart());
   }
 }

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { CertificateAuthority, type TestCertificateOptions } from "../../../test/support/certificate-authority.ts";
 import { runServerCommand } from "../../../test/support/server-command.ts";
+import { remedyText } from "../../base/remedy/problem.ts";
 import { ListenError } from "../../start/listeners/listeners.ts";
 import { listenAdvice } from "../failure/system-advice.ts";
 
@@ -123,7 +124,7 @@ test("a port conflict between the member's own URLs is not blamed on another pro
   const cause = Object.assign(new Error("in use"), { code: "EADDRINUSE" });
   const { config } = command;
   const advice = (url: (typeof config.listenPeerUrls)[number]): string =>
-    listenAdvice(new ListenError("", { cause, url }), config).step;
+    remedyText(listenAdvice(new ListenError("", { cause, url }), config).remedy);
   assert.match(advice(config.listenClientUrls[1]!), /0\.0\.0\.0:2379 .*overlaps/);
   assert.doesNotMatch(advice(config.listenPeerUrls[0]!), /overlaps/);
 });

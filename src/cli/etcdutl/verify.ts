@@ -3,13 +3,15 @@
  * if any file is damaged.
  */
 
+import { resolve } from "node:path";
 import { ExitCode } from "../../base/errors/exit-code.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { goQuote } from "../../base/go/go-quote.ts";
 import { withClosing } from "../../base/io/closing.ts";
 import { joinPath } from "../../base/io/join-path.ts";
 import { isUnreadable } from "../../base/io/uncached.ts";
-import { changing, inlineCommand } from "../../base/text/printed-command.ts";
+import { withLead } from "../../base/remedy/problem.ts";
+import { recoverCluster, replaceMember } from "../../base/remedy/procedures.ts";
 import { terminalText } from "../../base/text/terminal-text.ts";
 import { BoltDamagedError, BoltUnsupportedError } from "../../etcd/disk/bolt/errors.ts";
 import { OfflineBolt } from "../../etcd/disk/bolt/offline.ts";
@@ -48,12 +50,23 @@ export async function runVerify({ environment, stdout }: CommandContext, { args,
     : { database: await verifyFile(environment, path) };
   for (const [part, { text }] of Object.entries(verdicts)) stdout(`${part}: ${terminalText(text)}\n`);
   if (!Object.values(verdicts).some(({ isDamaged }) => isDamaged)) return;
-  throw new ToolError(`${goQuote(path)} is damaged`).withHint(
-    isDirectory
-      ? `if the member refuses to start and the others have a quorum, replace it with ${inlineCommand(changing`etcd --join URL --join-replace`)} on an empty directory. ` +
-          "In a configuration file, those are `join: URL` and `join-replace: true`. Without a quorum, use `etcdutl recover` or a backup."
-      : "copy the backup again from its source, or use an earlier one. `snapshot restore --salvage` takes what is intact.",
-  );
+  const error = new ToolError(`${goQuote(path)} is damaged`);
+  if (!isDirectory)
+    throw error.withHint(
+      "copy the backup again from its source, or use an earlier one. `snapshot restore --salvage` takes what is intact.",
+    );
+  const member = {
+    name: "",
+    dataDir: resolve(path),
+    walDir: flags.text("wal-dir") === "" ? undefined : resolve(flags.text("wal-dir")),
+  };
+  throw error.withRemedy([
+    ...withLead(
+      "If the member refuses to start and the others have a quorum,",
+      replaceMember(member, { mayHaveFile: true }),
+    ),
+    ...withLead("Without a quorum,", recoverCluster({ member, isDamaged: true })),
+  ]);
 }
 
 function verifyFile(environment: ToolEnvironment, path: string): Promise<Verdict> {

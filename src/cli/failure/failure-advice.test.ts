@@ -18,5 +18,5 @@ test("a file system limit is not reported as a disk failure, a full disk or a mi
     [new FileError("rename", db, "EXDEV"), /one file system to another/],
     [new FileError("datasync", db, "EIO"), /disk operation failed/],
   ] as const)
-    assert.match(failureAdvice(error, { ...DEFAULT_SERVER_CONFIG, dataDir: "data" })!.cause, cause);
+    assert.match(failureAdvice(error, { ...DEFAULT_SERVER_CONFIG, dataDir: "data" })!.summary, cause);
 });

@@ -3,8 +3,10 @@ import { test } from "node:test";
 import { permissionStep } from "./system-advice.ts";
 
 test("the advised chown is recursive only for a member's own files", () => {
-  const commands = (entries: string[] | undefined): string[] =>
-    permissionStep({ flag: "--data-dir", path: "/srv", owner: "7", entries }).match(/(?<=`)\w[^`]*(?=`)/g) ?? [];
+  const commands = (entries: string[] | undefined): string[] => {
+    const { command, andThen = [] } = permissionStep({ flag: "--data-dir", path: "/srv", owner: "7", entries });
+    return command === undefined ? [] : [command, ...andThen].map((words) => words.join(" "));
+  };
   for (const entries of [[], ["member", "member.removed", "lost+found"], ["0.tmp"]])
     assert.deepEqual(commands(entries), ["mkdir -p /srv", "chown -R 7 /srv"]);
   assert.deepEqual(commands(["member", "members", "mysql"]), ["chown 7 /srv", "chown -R 7 /srv/member"]);

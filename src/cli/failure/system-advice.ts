@@ -4,26 +4,14 @@ import { readdirSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { codeOf } from "../../base/io/node/file-error.ts";
 import { systemPath } from "../../base/io/node/system-path.ts";
-import { changing, inlineCommand, reading } from "../../base/text/printed-command.ts";
+import { type Problem, problem, type Step, withLead } from "../../base/remedy/problem.ts";
+import { replaceMember } from "../../base/remedy/procedures.ts";
+import { changing, type PrintedCommand, reading } from "../../base/text/printed-command.ts";
 import type { ServerConfig } from "../../etcd/member/config/config.ts";
-import type { ListenError } from "../../start/listeners/listeners.ts";
+import { type ListenError, TOO_FEW_DESCRIPTORS } from "../../start/listeners/listeners.ts";
 import { listenOverlaps } from "../config/address-warnings.ts";
 
-export interface Advice {
-  readonly cause: string;
-  /**
-   * What the operator should do. Commands and flags to paste are in backquotes, and words in capitals are placeholders.
-   */
-  readonly step: string;
-}
-
-const DESCRIPTORS: Advice = {
-  cause: "the limit on open files is too low",
-  step: "raise it with `ulimit -n 65536`, or with LimitNOFILE in the systemd unit",
-};
-
-export function listenAdvice({ url, cause, message }: ListenError, config: ServerConfig): Advice {
-  if (message.startsWith("file descriptor limit")) return DESCRIPTORS;
+export function listenAdvice({ url, cause }: ListenError, config: ServerConfig): Problem {
   const flags = Object.entries({
     "--listen-peer-urls": config.listenPeerUrls,
     "--listen-client-urls": config.listenClientUrls,
@@ -31,25 +19,24 @@ export function listenAdvice({ url, cause, message }: ListenError, config: Serve
     "--listen-metrics-urls": config.listenMetricsUrls,
   }).flatMap(([flag, urls]) => (urls.some(({ host, path }) => host === url?.host && path === url.path) ? flag : []));
   const flag = flags.join(" and ") || "the --listen-* flags";
-  const advice = (step: string): Advice => ({ cause: "the member cannot listen on its address", step });
+  const advice = (text: string, command?: PrintedCommand): Problem =>
+    problem("the member cannot listen on its address", text, command);
   const overlap = listenOverlaps(config, (option) => `--${option}`).find(({ port }) => port === url?.port);
   if (flags.length <= 1 && overlap !== undefined && codeOf(cause) === "EADDRINUSE")
-    return { cause: "the member's own listen URLs overlap", step: overlap.message };
-  if (flags.length > 1) return advice(`give ${flag} different addresses`);
+    return problem("the member's own listen URLs overlap", overlap.message);
+  if (flags.length > 1) return advice(`Give ${flag} different addresses.`);
   if (url?.scheme.startsWith("unix"))
-    return advice(`set ${flag} to a path of at most 103 bytes, in a directory that exists and is writable`);
+    return advice(`Set ${flag} to a path of at most 103 bytes, in a directory that exists and is writable.`);
   switch (codeOf(cause)) {
     case "EADDRINUSE": {
       const filter = `sport = :${url?.port}`;
-      return advice(
-        `stop the process that ${inlineCommand(reading`ss -ltnp ${filter}`)} shows, or use another port in ${flag}`,
-      );
+      return advice(`Use another port in ${flag}, or stop the process that this shows:`, reading`ss -ltnp ${filter}`);
     }
     case "EACCES":
-      return advice(`use a port above 1023 in ${flag}, or grant CAP_NET_BIND_SERVICE`);
+      return advice(`Use a port above 1023 in ${flag}, or grant CAP_NET_BIND_SERVICE.`);
     default:
       return advice(
-        `use a valid port and an address of this machine in ${flag}: \`ip address\` lists them. The address of a NAT or load balancer belongs only in the advertised URLs`,
+        `Use a valid port and an address of this machine in ${flag}: \`ip address\` lists them. The address of a NAT or load balancer belongs only in the advertised URLs.`,
       );
   }
 }
@@ -58,32 +45,32 @@ export function listenAdvice({ url, cause, message }: ListenError, config: Serve
  * Returns advice for a file system error. `code` is an errno name. `path` is the directory that `flag` names, which may
  * not exist yet.
  */
-export function diskAdvice(code: string, { flag, path }: { readonly flag: string; readonly path: string }): Advice {
+export function diskAdvice(code: string, { flag, path }: { readonly flag: string; readonly path: string }): Problem {
   switch (code) {
     case "EACCES":
     case "EPERM": {
       const owner = String(process.getuid?.() ?? "USER");
       // A new WAL directory is created under a temporary name and then renamed, so its parent must be writable too.
-      const parent = flag === "--wal-dir" ? `. A first start also writes to ${dirname(path)}` : "";
+      const parent = flag === "--wal-dir" ? [{ text: `A first start also writes to ${dirname(path)}.` }] : [];
       return {
-        cause: "the member has no permission for its files",
-        step: permissionStep({ flag, path: resolve(path), owner, entries: entriesOf(path) }) + parent,
+        summary: "the member has no permission for its files",
+        remedy: [permissionStep({ flag, path: resolve(path), owner, entries: entriesOf(path) }), ...parent],
       };
     }
     case "ENOSPC":
     case "EDQUOT":
-      return {
-        cause: "the disk is full",
-        step: `free space or inodes on the volume of ${path}, or enlarge it or its quota, and start again. Delete none of the member's files`,
-      };
+      return problem(
+        "the disk is full",
+        `Free space or inodes on the volume of ${path}, or enlarge it or its quota, and start again. Delete none of the member's files.`,
+      );
     case "EROFS":
-      return {
-        cause: "the file system is read-only",
-        step: `mount the volume of ${path} read-write, or correct ${flag}. \`dmesg\` shows whether a disk error made it read-only`,
-      };
+      return problem(
+        "the file system is read-only",
+        `Mount the volume of ${path} read-write, or correct ${flag}. \`dmesg\` shows whether a disk error made it read-only.`,
+      );
     case "EMFILE":
     case "ENFILE":
-      return DESCRIPTORS;
+      return TOO_FEW_DESCRIPTORS;
     case "EBUSY":
     case "EEXIST":
     case "EISDIR":
@@ -91,14 +78,17 @@ export function diskAdvice(code: string, { flag, path }: { readonly flag: string
     case "ENAMETOOLONG":
     case "ENOENT":
     case "ENOTDIR":
-      return {
-        cause: `${flag} is not a usable directory`,
-        step: `check the path in the error, and set ${flag} to a directory inside a mounted volume`,
-      };
+      return problem(
+        `${flag} is not a usable directory`,
+        `Check the path in the error, and set ${flag} to a directory inside a mounted volume.`,
+      );
     default:
       return {
-        cause: "a disk operation failed",
-        step: `look for errors of the volume of ${path} with \`dmesg\`, fix it and start again. If it is lost and the others have a quorum, start on a new one with \`--join=CLIENT_URL_OF_ANOTHER_MEMBER --join-replace\``,
+        summary: "a disk operation failed",
+        remedy: [
+          { text: `Look for errors of the volume of ${path} with \`dmesg\`, fix it and start again.` },
+          ...withLead("If it is lost and the others have a quorum,", replaceMember({ name: "" }, {})),
+        ],
       };
   }
 }
@@ -127,16 +117,25 @@ function entriesOf(path: string): string[] | undefined {
  * Returns advice on making the member's user the owner of its directory. If the directory is shared, the advice leaves
  * other programs' files with their owners.
  */
-export function permissionStep({ flag, path, owner, entries }: Directory): string {
-  const chown = inlineCommand(changing`chown ${owner} ${path}`);
+export function permissionStep({ flag, path, owner, entries }: Directory): Step {
+  const chown = changing`chown ${owner} ${path}`;
   if (entries === undefined)
-    return `run it as their owner. Or, if ${path} is this member's alone, run ${chown} as root, and start again for the next step`;
+    return {
+      text: `Run it as their owner. Or, if ${path} is this member's alone, run this as root, and start again for the next step:`,
+      command: chown,
+    };
   const own = entries.filter((name) => OWN_ENTRY.test(name));
-  if (entries.every((name) => own.includes(name) || name === "lost+found")) {
-    const create = inlineCommand(changing`mkdir -p ${path}`);
-    return `run it as their owner, or as root run ${create} and ${inlineCommand(changing`chown -R ${owner} ${path}`)}`;
-  }
-  if (own.length === 0) return `${path} holds other files and none of a member: set ${flag} to a directory of its own`;
-  const chownOwn = inlineCommand(changing`chown -R ${owner} ${own.map((name) => `${path}/${name}`)}`);
-  return `run it as their owner, or as root run ${chown} and ${chownOwn}, which leave the other files in it alone`;
+  if (entries.every((name) => own.includes(name) || name === "lost+found"))
+    return {
+      text: "Run it as their owner, or run this as root:",
+      command: changing`mkdir -p ${path}`,
+      andThen: [changing`chown -R ${owner} ${path}`],
+    };
+  if (own.length === 0)
+    return { text: `Set ${flag} to a directory of its own: ${path} holds other files and none of a member.` };
+  return {
+    text: "Run it as their owner, or run this as root, which leaves the other files in the directory alone:",
+    command: chown,
+    andThen: [changing`chown -R ${owner} ${own.map((name) => `${path}/${name}`)}`],
+  };
 }

@@ -5,6 +5,7 @@
 import { withClosing } from "../../base/io/closing.ts";
 import type { FileSystem } from "../../base/io/file-system.ts";
 import type { Logger } from "../../base/io/logger.ts";
+import { problem } from "../../base/remedy/problem.ts";
 import { BootstrapError } from "../disk/bootstrap-error.ts";
 import { crc32c } from "../disk/crc32c.ts";
 import { decodeSnapshotFile, snapshotFileName } from "../disk/snap/format/snapshot-file.ts";
@@ -36,6 +37,12 @@ export async function checkV2Keys(
     throw new BootstrapError(
       `detected disallowed custom content in v2store for stage --v2-deprecation=write-only: ${dirs.root} has up to ` +
         `${count} key(s) of the v2 API, which a start would drop for good`,
+      {
+        problem: problem(
+          "the data directory has keys of the v2 API",
+          "Start the previous etcd on it with --enable-v2, copy the keys that you need to v3, and delete them. To drop them instead, add `--v2-deprecation=write-only-drop-data`.",
+        ),
+      },
     );
 }
 

@@ -7,6 +7,7 @@ import { latin1, utf8 } from "../../base/bytes.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import type { Timer } from "../../base/io/clock.ts";
 import { RotatingSink } from "../../base/io/node/rotating-sink.ts";
+import { ProblemError, problem } from "../../base/remedy/problem.ts";
 import type { FinishedCall } from "../../etcd/api/observer/finished-call.ts";
 import { observeCalls } from "../../etcd/api/observer/observe-calls.ts";
 import { type MemberConfig, requestTimeoutMs } from "../../etcd/member/config/member-config.ts";
@@ -60,7 +61,13 @@ export class AuditLog {
     try {
       await this.#waitForDisk(this.#sink.open());
     } catch (cause) {
-      throw new Error(`cannot open the audit log (--audit-log-path): ${reasonOf(cause)}`, { cause });
+      throw new ProblemError(`cannot open the audit log (--audit-log-path): ${reasonOf(cause)}`, {
+        cause,
+        problem: problem(
+          "the audit log cannot be opened",
+          "Set --audit-log-path to a file in a directory that the member's user can write to.",
+        ),
+      });
     }
   }
 

@@ -7,6 +7,7 @@ import { reasonOf } from "../../base/errors/failure-reason.ts";
 import type { FileSystem } from "../../base/io/file-system.ts";
 import { BootstrapError } from "../../etcd/disk/bootstrap-error.ts";
 import type { MemberConfig } from "../../etcd/member/config/member-config.ts";
+import { ARCHIVE_PROBLEM } from "../../etcd/member/config/member-place.ts";
 import type { Member } from "../../etcd/member/member.ts";
 import { startWorkerWriter } from "../../recovery/backup/writer/worker-writer.ts";
 import { ContinuousBackup } from "./continuous-backup.ts";
@@ -22,7 +23,7 @@ export interface PreparedBackup {
 export async function prepareBackup(config: MemberConfig, fileSystem: FileSystem): Promise<PreparedBackup> {
   const writer = await startWorkerWriter({ url: config.backupUrl, recipients: config.backupRecipients }).catch(
     (error: unknown) => {
-      throw new BootstrapError(`cannot start the backup: ${reasonOf(error)}`);
+      throw new BootstrapError(`cannot start the backup: ${reasonOf(error)}`, { problem: ARCHIVE_PROBLEM });
     },
   );
   return {

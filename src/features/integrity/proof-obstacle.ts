@@ -1,9 +1,9 @@
 /** Words why a member cannot show that it holds the same state as its cluster, and what the operator can do. */
-import { resolve } from "node:path";
 import { NO_MAJORITY_TEXT } from "../../base/errors/damage-refusal.ts";
-import { inlineCommand, reading } from "../../base/text/printed-command.ts";
-import { dataDir } from "../../etcd/disk/data-dir.ts";
+import { remedyText, withLead } from "../../base/remedy/problem.ts";
+import { recoverCluster } from "../../base/remedy/procedures.ts";
 import type { MemberConfig } from "../../etcd/member/config/member-config.ts";
+import { memberPlace, type PlaceSettings } from "../../etcd/member/config/member-place.ts";
 import type { Comparison, ProofVerdict } from "./rules/state-proof.ts";
 
 export interface Obstacle {
@@ -16,7 +16,7 @@ interface Voter {
   readonly comparison: Comparison | undefined;
 }
 
-type Settings = Pick<MemberConfig, "autoMaintenance" | "dataDir" | "name" | "walDir">;
+type Settings = PlaceSettings & Pick<MemberConfig, "autoMaintenance">;
 
 /** `voters` lists the other voters. */
 export function obstacleOf(verdict: ProofVerdict, voters: readonly Voter[], config: Settings): Obstacle {
@@ -40,12 +40,11 @@ export function obstacleOf(verdict: ProofVerdict, voters: readonly Voter[], conf
         ? "none: it sets its database aside, and takes a copy of theirs"
         : "restart it with --auto-maintenance: it then sets its database aside, and takes a copy of theirs",
     };
-  const root = resolve(dataDir(config.dataDir, config.walDir).root);
-  const walDir = config.walDir === "" ? [] : [`--wal-dir=${resolve(config.walDir)}`];
-  const recover = inlineCommand(reading`etcdutl recover ${root} --member=${config.name} --data-dir=${root} ${walDir}`);
-  const choose = `stop all members, and choose the one whose data to keep. If it is this one, run ${recover}`;
+  const start = missing === "" ? [] : [{ text: `Start ${missing}, which may give a majority.` }];
+  const recover = recoverCluster({ member: memberPlace(config), isChosen: true });
+  const choose = `${missing === "" ? "Choose" : "Otherwise choose"} the member whose data to keep. If it is this one,`;
   return {
     reason: `${differs}, ${NO_MAJORITY_TEXT}`,
-    nextStep: missing === "" ? choose : `start ${missing}, which may give a majority. Otherwise ${choose}`,
+    nextStep: remedyText([...start, ...withLead(choose, recover)]),
   };
 }

@@ -17,6 +17,7 @@ import {
 } from "../../base/proto/generated/rpc.ts";
 import { BootstrapError } from "../../etcd/disk/bootstrap-error.ts";
 import type { DiscoveryConfig } from "../../etcd/member/config/config.ts";
+import { DISCOVERY_PROBLEM } from "../../etcd/member/config/member-place.ts";
 import { memberAsClient } from "../../wire/client/connection-advice.ts";
 import { GRPC_DIAL_TIMEOUT_MS } from "../../wire/client/dialling.ts";
 import { endpointAddress } from "../../wire/client/endpoint-address.ts";
@@ -178,6 +179,7 @@ export class DiscoveryService {
         flags: { ...this.#config, insecureSkipVerify: this.#config.insecureSkipTlsVerify },
         secondOpinions: this.#secondOpinions,
         refusal: (reason) => `failed to join discovery cluster (${reason})`,
+        problem: DISCOVERY_PROBLEM,
         hop: memberAsClient({ address: "--discovery-endpoints", prefix: "--discovery-" }),
       },
     );
@@ -194,6 +196,7 @@ export class DiscoveryService {
       // A retry cannot fix a wrong password, so fail the start.
       if (code === GrpcCode.InvalidArgument)
         throw new BootstrapError(`failed to join discovery cluster (${(error as GrpcError).details})`, {
+          problem: DISCOVERY_PROBLEM,
           cause: error,
         });
       throw error;

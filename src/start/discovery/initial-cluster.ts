@@ -11,6 +11,7 @@ import type { Logger } from "../../base/io/logger.ts";
 import { BootstrapError } from "../../etcd/disk/bootstrap-error.ts";
 import type { ServerConfig } from "../../etcd/member/config/config.ts";
 import type { MemberConfig } from "../../etcd/member/config/member-config.ts";
+import { DISCOVERY_PROBLEM } from "../../etcd/member/config/member-place.ts";
 import { staticMembers } from "../../etcd/state/membership/bootstrap-members.ts";
 import { parseUrlsMap, urlsMapText } from "../../etcd/state/membership/member-urls.ts";
 import type { WithSecondOpinionPolicy } from "../../wire/tls/second-opinion-policy.ts";
@@ -44,13 +45,14 @@ export async function planInitialCluster(
   );
   if (problem !== undefined) logger.warn("failed to resolve during SRV discovery", { error: problem });
   if (members.length === 0) {
-    if (problem !== undefined) throw new BootstrapError(`error setting up initial cluster: ${problem}`);
+    if (problem !== undefined)
+      throw new BootstrapError(`error setting up initial cluster: ${problem}`, { problem: DISCOVERY_PROBLEM });
     return { ...config, initialCluster: "" };
   }
   for (const node of members) logger.info("got bootstrap from DNS for etcd-server", { node });
   if (!members.some((node) => node.startsWith(`${config.name}=`))) {
     const reason = `cannot find local etcd member ${goQuote(config.name)} in SRV records`;
-    throw new BootstrapError(`error setting up initial cluster: ${reason}`);
+    throw new BootstrapError(`error setting up initial cluster: ${reason}`, { problem: DISCOVERY_PROBLEM });
   }
   return { ...config, initialCluster: members.join(",") };
 }
@@ -72,6 +74,8 @@ export async function discoverMembers(
   if (!joined.ok) throw new BootstrapError(joined.reason);
   const urls = [...joined.members.values()].flat();
   if (new Set(urls).size !== urls.length)
-    throw new BootstrapError(`discovery cluster ${urlsMapText(joined.members)} has duplicate url`);
+    throw new BootstrapError(`discovery cluster ${urlsMapText(joined.members)} has duplicate url`, {
+      problem: DISCOVERY_PROBLEM,
+    });
   return joined.members;
 }

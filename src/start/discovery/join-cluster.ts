@@ -8,6 +8,7 @@ import { type Clock, sleep } from "../../base/io/clock.ts";
 import type { Logger } from "../../base/io/logger.ts";
 import { BootstrapError } from "../../etcd/disk/bootstrap-error.ts";
 import type { DiscoveryConfig } from "../../etcd/member/config/config.ts";
+import { DISCOVERY_PROBLEM } from "../../etcd/member/config/member-place.ts";
 import { GrpcError } from "../../wire/client/grpc-error.ts";
 import type { WithSecondOpinionPolicy } from "../../wire/tls/second-opinion-policy.ts";
 import { DiscoveryService, type RegistryEntry } from "./discovery-service.ts";
@@ -21,7 +22,7 @@ export class DiscoveryError extends BootstrapError {
   readonly reason: string;
 
   constructor(reason: string) {
-    super(`failed to join discovery cluster (discovery: ${reason})`);
+    super(`failed to join discovery cluster (discovery: ${reason})`, { problem: DISCOVERY_PROBLEM });
     this.reason = `discovery: ${reason}`;
   }
 }

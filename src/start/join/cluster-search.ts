@@ -10,6 +10,7 @@ import { BootstrapError } from "../../etcd/disk/bootstrap-error.ts";
 import { prepareDataDir } from "../../etcd/disk/data-dir.ts";
 import type { InitialCluster } from "../../etcd/member/bootstrap/bootstrap.ts";
 import type { MemberConfig } from "../../etcd/member/config/member-config.ts";
+import { initialClusterProblem } from "../../etcd/member/config/member-place.ts";
 import type { MaintenanceAction } from "../../etcd/member/metrics/maintenance-metrics.ts";
 import { waitLog } from "../../etcd/member/wait-log.ts";
 import { staticMembers } from "../../etcd/state/membership/bootstrap-members.ts";
@@ -70,12 +71,16 @@ function requireUsableFlags(config: MemberConfig): void {
     throw new BootstrapError("--join and --initial-cluster-state=auto cannot be combined with discovery");
   if (!config.autoBootstrap || config.join.length > 0) return;
   const planned = staticMembers(config.initialCluster, config.initialClusterToken);
-  if (!planned.ok) throw new BootstrapError(`--initial-cluster has a duplicate URL: ${planned.reason}`);
+  if (!planned.ok)
+    throw new BootstrapError(`--initial-cluster has a duplicate URL: ${planned.reason}`, {
+      problem: initialClusterProblem(config),
+    });
   const listed = config.initialCluster.get(config.name);
   const advertised = sortedTexts(urlTexts(config.advertisePeerUrls)).join();
   if (listed !== undefined && sortedTexts(listed).join() !== advertised)
     throw new BootstrapError(
       `--initial-cluster has ${config.name}=${listed.join()}, but --initial-advertise-peer-urls is ${advertised}`,
+      { problem: initialClusterProblem(config) },
     );
 }
 

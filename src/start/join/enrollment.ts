@@ -1,12 +1,14 @@
 /** Adds a member without data to the member list of a running cluster. The pure `join-step.ts` chooses each step. */
+
 import { unreachable } from "../../base/assert.ts";
 import { idHex } from "../../base/bytes.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { urlTexts } from "../../base/go/go-url.ts";
 import { changing } from "../../base/text/printed-command.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
-import { BootstrapError } from "../../etcd/disk/bootstrap-error.ts";
+import { BootstrapError, StartRefusal } from "../../etcd/disk/bootstrap-error.ts";
 import type { InitialCluster } from "../../etcd/member/bootstrap/bootstrap.ts";
+import { emptyMemberProblem } from "../../etcd/member/config/member-place.ts";
 import type { MaintenanceAction } from "../../etcd/member/metrics/maintenance-metrics.ts";
 import { isStarted, type Member } from "../../etcd/state/membership/member.ts";
 import { etcdctlWords } from "../../recovery/login/printed-commands.ts";
@@ -77,7 +79,7 @@ export class Enrollment {
     if (doing !== undefined) activity?.begin("joining", doing);
     switch (step.kind) {
       case "refuse":
-        throw new BootstrapError(`cannot join: ${step.reason}${this.#removalAdvice(endpoint, step.conflictId)}`);
+        throw this.#refusal(`cannot join: ${step.reason}`, endpoint, step.conflictId);
       case "wait":
         return { kind: "wait", reason: step.reason };
       case "adopt":
@@ -150,12 +152,13 @@ export class Enrollment {
       throw new Error("no peer URL reports a compatible cluster version; check the releases and the peer TLS flags");
   }
 
-  #removalAdvice(endpoint: string, id: bigint | undefined): string {
-    if (id === undefined) return "";
+  /** Without a conflicting member, the cause is that this member has run before. */
+  #refusal(reason: string, endpoint: string, id: bigint | undefined): Error {
     const { config } = this.#environment;
+    if (id === undefined) return new StartRefusal(reason, emptyMemberProblem(config, []).remedy);
     const etcdctl = etcdctlWords(config, { endpoint, needsLogin: config.joinUser !== "" });
     const command = shellCommand(changing`${etcdctl} member remove ${idHex(id)}`);
-    return `, or, if that member is gone for good, run: ${command}`;
+    return new BootstrapError(`${reason}, or, if that member is gone for good, run: ${command}`);
   }
 
   /**

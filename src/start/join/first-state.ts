@@ -6,16 +6,21 @@
  * outlives the members' volumes. Without the marker, losing the volumes would silently roll the cluster back to the
  * snapshot.
  */
+
 import { resolve } from "node:path";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
+import { type Step, withLead } from "../../base/remedy/problem.ts";
+import { checkVolume, restoreBackup } from "../../base/remedy/procedures.ts";
 import { changing } from "../../base/text/printed-command.ts";
-import { shellCommand } from "../../base/text/shell-quote.ts";
-import { BootstrapError } from "../../etcd/disk/bootstrap-error.ts";
+import { BootstrapError, StartRefusal } from "../../etcd/disk/bootstrap-error.ts";
 import { readSmallFile, writeSmallFile } from "../../etcd/disk/small-file.ts";
+import { backupPlace, memberPlace } from "../../etcd/member/config/member-place.ts";
 import type { JoinArchive, JoinEnvironment } from "./join-environment.ts";
 import type { BootstrapProposal } from "./rules/bootstrap-step.ts";
 
-const RESTORE_ADVICE = 'stop all members, and follow "Restoring a backup" in the runbook';
+function restoreSteps({ config }: JoinEnvironment): Step[] {
+  return restoreBackup({ member: memberPlace(config), backup: backupPlace(config) });
+}
 
 /** True if a restore point names a snapshot file (`sha256:DIGEST/UNIX_MS`), not a state in the backup archive. */
 function isSnapshotPoint(point: string): boolean {
@@ -51,9 +56,10 @@ export async function firstPoint(environment: JoinEnvironment): Promise<string> 
 export async function requireSameSource(environment: JoinEnvironment, point: string): Promise<void> {
   const isBackup = point !== "" && !isSnapshotPoint(point);
   if ((await hasBackup(environment)) !== isBackup)
-    throw new BootstrapError(
-      `only some initial members see a backup: all must share one archive at --backup-url. Otherwise ${RESTORE_ADVICE}`,
-    );
+    throw new StartRefusal("only some initial members see a backup", [
+      { text: "Give all of them one shared archive at --backup-url." },
+      ...withLead("Otherwise", restoreSteps(environment)),
+    ]);
   if (!isBackup && digestIn(await snapshotPoint(environment)) !== digestIn(point))
     throw new BootstrapError("all initial members must have the same file at --initial-cluster-from-snapshot");
 }
@@ -79,14 +85,19 @@ export async function markSnapshotUsed(environment: JoinEnvironment, proposal: B
   });
 }
 
-async function hasBackup({ config, archive, snapshot, logger }: JoinEnvironment): Promise<boolean> {
+async function hasBackup(environment: JoinEnvironment): Promise<boolean> {
+  const { config, archive, snapshot, logger } = environment;
   if (archive === undefined || (await archive.isEmpty())) return false;
   if (!config.initialClusterFromBackup)
-    throw new BootstrapError(
-      `all initial members are empty, but --backup-url holds a backup: ${RESTORE_ADVICE}. If they share the archive, ` +
-        "you can instead add --initial-cluster-from-backup, and --backup-identity-file if it is encrypted. " +
-        `Or use another --backup-url to start ${snapshot === undefined ? "an empty cluster" : "from the snapshot"}`,
-    );
+    throw new StartRefusal("all initial members are empty, but --backup-url holds a backup", [
+      ...withLead("If their data is lost,", restoreSteps(environment)),
+      {
+        text: "If they share the archive, you can instead add --initial-cluster-from-backup, and --backup-identity-file if it is encrypted.",
+      },
+      {
+        text: `Or use another --backup-url to start ${snapshot === undefined ? "an empty cluster" : "from the snapshot"}.`,
+      },
+    ]);
   if (snapshot !== undefined)
     logger.warn("ignoring --initial-cluster-from-snapshot", { reason: "--backup-url holds a backup" });
   return true;
@@ -96,10 +107,15 @@ async function snapshotPoint(environment: JoinEnvironment): Promise<string> {
   if (environment.snapshot === undefined) return "";
   const point = await environment.snapshot.newestPoint();
   if (!(await isUsed(environment, point))) return point;
-  throw new BootstrapError(
-    "all initial members are empty, but a cluster has already started from --initial-cluster-from-snapshot. " +
-      "Check that the volumes are mounted. To go back to the snapshot and lose all later writes, run: " +
-      shellCommand(changing`rm ${markPath(environment)}`),
+  throw new StartRefusal(
+    "all initial members are empty, but a cluster has already started from --initial-cluster-from-snapshot",
+    [
+      ...checkVolume("--data-dir"),
+      {
+        text: "To go back to the snapshot and lose all later writes, run:",
+        command: changing`rm ${markPath(environment)}`,
+      },
+    ],
   );
 }
 

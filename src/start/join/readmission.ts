@@ -76,7 +76,9 @@ export async function readmit(environment: JoinEnvironment, record: Owner): Prom
  * True if the flags let a removed member rejoin in a new incarnation. It must know other members, or it would found a
  * second cluster.
  */
-export function mayBeReadmitted(config: MemberConfig): boolean {
+export function mayBeReadmitted(
+  config: Pick<MemberConfig, "join" | "initialCluster" | "joinIncarnation" | "forceNewCluster">,
+): boolean {
   const knowsOthers = config.join.length > 0 || config.initialCluster.size > 1;
   return config.joinIncarnation !== "" && knowsOthers && !config.forceNewCluster;
 }

@@ -3,6 +3,7 @@ import { ETCD_ERRORS } from "../../base/errors/etcd-error.ts";
 import { joinHostPort } from "../../base/go/go-address.ts";
 import type { Clock } from "../../base/io/clock.ts";
 import { AuthenticateRequest, AuthenticateResponse, AuthService } from "../../base/proto/generated/rpc.ts";
+import type { Problem } from "../../base/remedy/problem.ts";
 import { BootstrapError } from "../../etcd/disk/bootstrap-error.ts";
 import { connectionAdvice, type Hop, memberAsClient } from "../../wire/client/connection-advice.ts";
 import type { EndpointAddress } from "../../wire/client/endpoint-address.ts";
@@ -22,11 +23,21 @@ export interface ClusterTls {
   readonly secondOpinions: SecondOpinionPolicy | undefined;
   /** Builds the error message for unusable TLS files. */
   readonly refusal: (reason: string) => string;
+  /** The remedy for unusable TLS files. Defaults to that for the --join-* flags. */
+  readonly problem?: Problem;
   /** The flags that the error message names when the dial fails. Defaults to --join and the --join-* flags. */
   readonly hop?: Hop;
 }
 
 const JOIN_HOP = memberAsClient({ address: "--join (or its --advertise-client-urls)", prefix: "--join-" });
+const JOIN_TLS: Problem = {
+  summary: "a TLS file for the join cannot be used",
+  remedy: [
+    {
+      text: "Check --join-cert, --join-key and --join-cacert: each file must exist, the member's user must have access to it, and the key must belong to the certificate.",
+    },
+  ],
+};
 
 /**
  * Connects to one endpoint. Rejects with GrpcError, or with BootstrapError for unusable TLS files, which no retry would
@@ -49,12 +60,12 @@ export async function dialCluster(options: Omit<ChannelOptions, "tls">, tls: Clu
   }
 }
 
-function loadTls({ flags, secondOpinions, refusal }: ClusterTls, clock: Clock): DialTls {
+function loadTls({ flags, secondOpinions, refusal, problem = JOIN_TLS }: ClusterTls, clock: Clock): DialTls {
   try {
     return clientTls({ ...flags, serverName: "" }, clock, secondOpinions);
   } catch (error) {
     if (!(error instanceof TlsSettingsError)) throw error;
-    throw new BootstrapError(refusal(error.message), { cause: error });
+    throw new BootstrapError(refusal(error.message), { cause: error, problem });
   }
 }
 

@@ -6,6 +6,7 @@ import { once } from "node:events";
 import { joinHostPort } from "../../base/go/go-address.ts";
 import { type GoUrl, isSecure } from "../../base/go/go-url.ts";
 import type { Logger } from "../../base/io/logger.ts";
+import { type Problem, ProblemError, type ProblemOptions, problem } from "../../base/remedy/problem.ts";
 import type { ServerConfig } from "../../etcd/member/config/config.ts";
 import type { ListenAddress } from "../../wire/server/incoming-sockets.ts";
 import { ReservedPort } from "../../wire/server/reserved-port.ts";
@@ -15,6 +16,11 @@ import type { ListenerTls } from "../../wire/socket/tls-context.ts";
 
 /** File descriptors reserved for the WAL, the database, snapshots and peers (etcd: reservedInternalFDNum). */
 const RESERVED_DESCRIPTORS = 150;
+
+export const TOO_FEW_DESCRIPTORS: Problem = problem(
+  "the limit on open files is too low",
+  "Raise it with `ulimit -n 65536`, or with LimitNOFILE in the systemd unit.",
+);
 
 /**
  * Returns the maximum number of client connections for the process's file descriptor limit (0 if unknown). Clients must
@@ -26,15 +32,16 @@ export function clientConnectionsMax(descriptorLimit: number): number {
   if (descriptorLimit > RESERVED_DESCRIPTORS) return descriptorLimit - RESERVED_DESCRIPTORS;
   throw new ListenError(
     `file descriptor limit of etcd process is too low; please set higher (limit ${descriptorLimit}, needed more than ${RESERVED_DESCRIPTORS})`,
+    { problem: TOO_FEW_DESCRIPTORS },
   );
 }
 
 /** A listener could not be opened. The message has etcd's format: operation, address and cause. */
-export class ListenError extends Error {
+export class ListenError extends ProblemError {
   override readonly name = "ListenError";
   readonly #url: GoUrl | undefined;
 
-  constructor(message?: string, options?: ErrorOptions & { readonly url?: GoUrl }) {
+  constructor(message: string, options?: ProblemOptions & { readonly url?: GoUrl }) {
     super(message, options);
     this.#url = options?.url;
   }

@@ -4,11 +4,13 @@
  * does not warn.
  */
 
-import { resolve } from "node:path";
 import { idHex } from "../../base/bytes.ts";
 import { urlTexts } from "../../base/go/go-url.ts";
-import { changing, reading } from "../../base/text/printed-command.ts";
+import { remedyText, withLead } from "../../base/remedy/problem.ts";
+import { recoverMovedCluster } from "../../base/remedy/procedures.ts";
+import { changing } from "../../base/text/printed-command.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
+import { memberPlace, type PlaceSettings } from "../../etcd/member/config/member-place.ts";
 import type { Member } from "../../etcd/member/member.ts";
 import { etcdctlWords } from "../../recovery/login/printed-commands.ts";
 import { asAdministrator } from "../../recovery/login/root-login.ts";
@@ -40,7 +42,7 @@ export function warnOfStalePeerUrls(member: RegisteredMember, { hasQuorum }: { r
   logger.warn("the stored peer URLs differ from --initial-advertise-peer-urls; other members dial the stored ones", {
     "stored-peer-urls": stored.peerURLs,
     "initial-advertise-peer-urls": urlTexts(config.advertisePeerUrls),
-    hint: hasQuorum ? updateHint(member, configured) : recoveryHint(member, configured),
+    hint: hasQuorum ? updateHint(member, configured) : recoveryHint(member.config),
   });
 }
 
@@ -53,14 +55,11 @@ function updateHint(member: RegisteredMember, peerUrls: string): string {
   return `correct the flag or, if this member has moved, run: ${command}`;
 }
 
-export function recoveryHint({ config }: Pick<RegisteredMember, "config">, peerUrls: string): string {
-  const source = resolve(config.dataDir);
-  const walDir = config.walDir === "" ? [] : [`--source-wal-dir=${resolve(config.walDir)}`];
-  const command = shellCommand(reading`etcdutl recover ${source} ${walDir} --data-dir=${source}.recovered
-    --name=${config.name} --initial-advertise-peer-urls=${peerUrls}`);
-  return (
-    "there is no quorum, which a change of the stored URLs needs. Start the other members, or make the stored URLs " +
-    "reachable again. If most members have moved for good, stop all of them, add the others' data directories where " +
-    `you can, and on one member run: ${command}`
-  );
+export function recoveryHint(config: PlaceSettings): string {
+  return remedyText([
+    {
+      text: "There is no quorum, which a change of the stored URLs needs. Start the other members, or make the stored URLs reachable again.",
+    },
+    ...withLead("If most members have moved for good,", recoverMovedCluster(memberPlace(config))),
+  ]);
 }

@@ -3,17 +3,21 @@
  * it founds or joins a cluster.
  */
 import { isIP } from "node:net";
+import { unreachable } from "../../base/assert.ts";
 import { type GoUrl, urlTexts } from "../../base/go/go-url.ts";
 import type { Clock } from "../../base/io/clock.ts";
 import type { Logger } from "../../base/io/logger.ts";
+import { type Problem, problem } from "../../base/remedy/problem.ts";
+import { reading } from "../../base/text/printed-command.ts";
 import type { ServingMember } from "../../etcd/api/services/member-services.ts";
 import { peerServer } from "../../etcd/api/services/peer-server.ts";
 import { BootstrapError } from "../../etcd/disk/bootstrap-error.ts";
 import { type MemberConfig, requestTimeoutMs } from "../../etcd/member/config/member-config.ts";
+import { initialClusterProblem } from "../../etcd/member/config/member-place.ts";
 import type { Platform } from "../../etcd/member/member-environment.ts";
 import type { MemberNetwork } from "../../etcd/member/member-parts.ts";
 import type { PeerDialer } from "../../etcd/member/peer/dialer.ts";
-import { joinExistingCluster } from "../../etcd/member/peer/join-cluster.ts";
+import { type JoinFailure, joinExistingCluster } from "../../etcd/member/peer/join-cluster.ts";
 import { NodeDialer, type NodeDialerOptions } from "../../etcd/member/peer/node-dialer.ts";
 import { PeerNetwork } from "../../etcd/member/peer/peer-network.ts";
 import { PeerRequests } from "../../etcd/member/peer/peer-requests.ts";
@@ -55,7 +59,8 @@ export function createPeers(options: {
       },
       joinExisting: async (planned) => {
         const joined = await joinExistingCluster(requests, { ...planned, resolve: resolveHost });
-        if (!joined.ok) throw new BootstrapError(joined.reason);
+        if (!joined.ok)
+          throw new BootstrapError(joined.reason, { problem: joined.failure && joinProblem(joined.failure, planned) });
         return joined;
       },
       connect: ({ memberId, clusterId }) => {
@@ -77,7 +82,32 @@ async function verifyFirstStart(config: MemberConfig): Promise<void> {
   const refusal = isNew
     ? await bootstrapRefusal(config, initialCluster, resolveHost)
     : joinRefusal(config, initialCluster);
-  if (refusal !== undefined) throw new BootstrapError(refusal);
+  if (refusal !== undefined) throw new BootstrapError(refusal, { problem: initialClusterProblem(config) });
+}
+
+function joinProblem(failure: JoinFailure, config: MemberConfig): Problem {
+  switch (failure) {
+    case "unreachable":
+      return problem(
+        "no other member in --initial-cluster responds",
+        "Start the others, and check their peer URLs, the firewall and the peer TLS flags. Only if the cluster does not exist yet, use `--initial-cluster-state=new`.",
+      );
+    case "other-members":
+      return problem(
+        "--initial-cluster differs from the cluster's member list",
+        "Start it with `--join=CLIENT_URL_OF_ANOTHER_MEMBER`, which adds it and needs no --initial-cluster. Or use the flags that `etcdctl member add` printed.",
+      );
+    case "unlisted":
+      return initialClusterProblem(config);
+    case "incompatible":
+      return problem(
+        "the cluster's version is incompatible or unknown",
+        "Check that the others have a leader, and upgrade older ones one minor version at a time. To see both:",
+        reading`etcdctl endpoint status --cluster -w table`,
+      );
+    default:
+      return unreachable(failure);
+  }
 }
 
 export function peerDialer(

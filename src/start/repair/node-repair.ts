@@ -89,8 +89,8 @@ function workerRepairArchive(config: MemberConfig, clock: Clock, closed: AbortSi
   return {
     build: (query, path) => request({ kind: "build", query, path, identityFiles }),
     leadOver: (query) => request({ kind: "lead", query }, ARCHIVE_END_TIMEOUT_MS),
-    restoreAdvice(flags) {
-      const advice: FirstStartRequest = { kind: "advice", flags, identityFile: config.backupIdentityFile };
+    restoreAdvice(member) {
+      const advice: FirstStartRequest = { kind: "advice", member, identityFile: config.backupIdentityFile };
       return callWorker(config.backupUrl, "firstStart", advice);
     },
     restoreLoss: (dirs, point) => request({ kind: "loss", dirs, point }),

@@ -3,6 +3,8 @@
  * simulated one.
  */
 
+import type { Step } from "../../base/remedy/problem.ts";
+import type { MemberPlace } from "../../base/remedy/procedures.ts";
 import type { DataDir } from "../../etcd/disk/data-dir.ts";
 import type { PeerRequests } from "../../etcd/member/peer-transport.ts";
 import type { Member } from "../../etcd/state/membership/member.ts";
@@ -28,8 +30,8 @@ export interface RepairArchive {
   build(query: ArchiveQuery, path: string): Promise<ArchivedDatabase>;
   /** Returns how far the backup is ahead of the member, or undefined if it is not. Rejects if the store is slow. */
   leadOver(query: LeadQuery): Promise<BackupLead | undefined>;
-  /** Returns a sentence with the command that restores the backup with these flags. Undefined if there is no backup. */
-  restoreAdvice(flags: readonly string[]): Promise<string | undefined>;
+  /** Returns the steps that restore the backup for this member. Undefined if there is no backup. */
+  restoreAdvice(member: MemberPlace): Promise<readonly Step[] | undefined>;
   /**
    * Describes the writes that the stopped member's files hold and the given state of the backup lacks. Undefined if
    * there are none.

@@ -26,7 +26,7 @@ const ENCRYPTED_KEY = /^-----BEGIN ENCRYPTED PRIVATE KEY-----|^Proc-Type: 4,ENCR
 export function readPemFile(path: string): string {
   const bytes = readTlsFile(path);
   const format = unsupportedFormat(bytes);
-  if (format !== undefined) throw new TlsFileError(`${path} is ${format}`);
+  if (format !== undefined) throw new TlsFileError(`${path} is ${format}`, [path]);
   return pemOf(bytes);
 }
 
@@ -34,7 +34,7 @@ export function readPemFile(path: string): string {
 export function readKeyFile(path: string): string {
   const pem = readPemFile(path);
   if (isEncryptedKey(pem))
-    throw new TlsFileError(`the private key ${path} is encrypted; only keys without a passphrase can be used`);
+    throw new TlsFileError(`the private key ${path} is encrypted; only keys without a passphrase can be used`, [path]);
   return pem;
 }
 

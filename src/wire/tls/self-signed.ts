@@ -11,6 +11,7 @@ import type { Logger } from "../../base/io/logger.ts";
 import { fileErrorText } from "../../base/io/node/file-error.ts";
 import { mkdirForService, touchForService } from "../../base/io/node/service-owner.ts";
 import type { Random } from "../../base/io/random.ts";
+import { problem } from "../../base/remedy/problem.ts";
 import { buildCertificate } from "./certificate-builder.ts";
 import { newEcKey } from "./ec-key.ts";
 import { pemText } from "./pem-blocks.ts";
@@ -46,7 +47,12 @@ export function selfSignedCertificate(options: SelfSignedOptions): CertificatePa
   if (options.validityYears <= 0) {
     const error = "selfSignedCertValidity is invalid,it should be greater than 0";
     logger.warn("cannot generate cert", { error });
-    throw new TlsFileError(error);
+    throw new TlsFileError(error, [], {
+      problem: problem(
+        "--self-signed-cert-validity is invalid",
+        "Give a number of years, such as `--self-signed-cert-validity=1`.",
+      ),
+    });
   }
   const certFile = resolve(join(options.directory, "cert.pem"));
   const keyFile = resolve(join(options.directory, "key.pem"));
@@ -87,7 +93,9 @@ export function selfSignedCertificate(options: SelfSignedOptions): CertificatePa
     renameSync(`${keyFile}.tmp`, keyFile);
     logger.info("created key file", { path: keyFile });
   } catch (cause) {
-    throw new TlsFileError(`cannot write ${options.directory}: ${fileErrorText(cause)}`, { cause });
+    throw new TlsFileError(`cannot write ${options.directory}: ${fileErrorText(cause)}`, [options.directory], {
+      cause,
+    });
   }
   return paths;
 }

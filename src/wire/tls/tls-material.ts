@@ -145,9 +145,9 @@ function keyPair(certFile: string, keyFile: string, { clock, logger }: TlsPlatfo
   const privateKey = parsed(keyFile, () => createPrivateKey(key));
   const curve = privateKey.asymmetricKeyDetails?.namedCurve;
   if (curve !== undefined && !GO_CURVES.has(curve))
-    throw new TlsFileError(`x509: unsupported elliptic curve (${curve} in ${keyFile})`);
+    throw new TlsFileError(`x509: unsupported elliptic curve (${curve} in ${keyFile})`, [keyFile]);
   if (!certificate.checkPrivateKey(privateKey))
-    throw new TlsFileError(`tls: private key does not match public key (${keyFile}, ${certFile})`);
+    throw new TlsFileError(`tls: private key does not match public key (${keyFile}, ${certFile})`, [keyFile, certFile]);
   if (Date.parse(certificate.validTo) < clock.wallNow())
     logger.warn("the certificate has expired", { "cert-file": certFile, "not-after": certificate.validTo });
   return { cert, key };
@@ -155,14 +155,14 @@ function keyPair(certFile: string, keyFile: string, { clock, logger }: TlsPlatfo
 
 function requireBlock(path: string, pem: string, wanted: "certificate" | "key"): void {
   const missing = missingBlock(pem, wanted);
-  if (missing !== undefined) throw new TlsFileError(`${missing} (${path})`);
+  if (missing !== undefined) throw new TlsFileError(`${missing} (${path})`, [path]);
 }
 
 function parsed<T>(path: string, parse: () => T): T {
   try {
     return parse();
   } catch (cause) {
-    throw new TlsFileError(`cannot use ${path}: ${reasonOf(cause)}`, { cause });
+    throw new TlsFileError(`cannot use ${path}: ${reasonOf(cause)}`, [path], { cause });
   }
 }
 
@@ -170,7 +170,7 @@ function authorities(path: string, purpose: Purpose, { clock, secondOpinions }: 
   if (path === "") return { ca: systemAuthorities(), allowPartialTrustChain: true };
   const certificates = pemCertificates(normalizeCaLabels(readPemFile(path)));
   // Given no certificates, Node would fall back to its built-in CAs.
-  if (certificates.length === 0) throw new TlsFileError(`${path} holds no PEM certificate`);
+  if (certificates.length === 0) throw new TlsFileError(`${path} holds no PEM certificate`, [path]);
   for (const certificate of certificates) parsed(path, () => new X509Certificate(certificate));
   // `allowPartialTrustChain`: Go trusts every certificate in the CA file, whether or not it is a root.
   return {
@@ -189,7 +189,7 @@ function contextOf(options: SecureContextOptions): SecureContext {
   try {
     return createSecureContext(options);
   } catch (cause) {
-    throw new TlsFileError(`TLS material cannot be used: ${reasonOf(cause)}`, { cause });
+    throw new TlsFileError(`TLS material cannot be used: ${reasonOf(cause)}`, [], { cause });
   }
 }
 

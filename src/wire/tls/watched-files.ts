@@ -5,6 +5,7 @@
  */
 import { readFileSync, statSync } from "node:fs";
 import { readErrorText } from "../../base/io/node/file-error.ts";
+import { ProblemError, type ProblemOptions } from "../../base/remedy/problem.ts";
 
 export class WatchedFiles {
   readonly #paths: readonly string[];
@@ -34,8 +35,15 @@ function fingerprint(path: string): string {
 }
 
 /** A TLS file could not be read, or has invalid contents. */
-export class TlsFileError extends Error {
+export class TlsFileError extends ProblemError {
   override readonly name = "TlsFileError";
+  /** The files or directories that the error concerns. */
+  readonly paths: readonly string[];
+
+  constructor(message: string, paths: readonly string[], options?: ProblemOptions) {
+    super(message, options);
+    this.paths = paths;
+  }
 }
 
 /** Reads a file. Throws TlsFileError with the Go error message that etcd would log. */
@@ -43,6 +51,6 @@ export function readTlsFile(path: string): Buffer {
   try {
     return readFileSync(path);
   } catch (cause) {
-    throw new TlsFileError(readErrorText(path, cause), { cause });
+    throw new TlsFileError(readErrorText(path, cause), [path], { cause });
   }
 }

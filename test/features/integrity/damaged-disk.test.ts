@@ -21,8 +21,9 @@ import { gzipSync } from "node:zlib";
 import { damageOf } from "../../../src/base/errors/damage-error.ts";
 import { NodeClock } from "../../../src/base/io/node/clock.ts";
 import { NodeFileSystem } from "../../../src/base/io/node/file-system.ts";
+import { remedyText } from "../../../src/base/remedy/problem.ts";
 import { EtcdClient } from "../../../src/client/index.ts";
-import { foreignDatabaseStep, nextStep } from "../../../src/start/next-step.ts";
+import { damageRemedy, foreignDatabaseRemedy } from "../../../src/start/next-step.ts";
 import { ForeignDatabaseError } from "../../../src/start/refusal.ts";
 import { etcdutl } from "../../support/etcdutl.ts";
 import { LocalCluster } from "../../support/local-cluster.ts";
@@ -74,8 +75,8 @@ async function stoppedMember(t: { after(end: () => unknown): void }, snapshotCou
     async commands(): Promise<string[]> {
       const damage = damageOf(await cluster.startMember(0).catch((error: unknown) => error));
       assert.ok(damage !== undefined, "the start is refused for damage");
-      const step = await nextStep(damage, config, { fileSystem: new NodeFileSystem(), clock: new NodeClock() });
-      return [...step.matchAll(/`([^`]+)`/g)].map(([, command]) => command!);
+      const remedy = await damageRemedy(damage, config, { fileSystem: new NodeFileSystem(), clock: new NodeClock() });
+      return remedy.flatMap(({ command }) => command?.join(" ") ?? []);
     },
     async valueAfterStart(directory: string): Promise<string | undefined> {
       await cluster.startMember(0, { dataDir: directory });
@@ -243,7 +244,7 @@ test("another cluster's snapshot was copied over the database: the named command
   assert.match((await etcdutl("verify", member.dataDir)).stdout, /^database: damaged: .*is of another cluster/);
   await assert.rejects(member.cluster.startMember(0), ForeignDatabaseError);
   const [, command] = /`etcdutl (snapshot restore [^`]+)`/.exec(
-    await foreignDatabaseStep(member.config, new NodeFileSystem(), "alone"),
+    remedyText(await foreignDatabaseRemedy(member.config, new NodeFileSystem(), { clusterCase: "alone" })),
   )!;
   const { code, stderr } = await etcdutl(...command!.replace("SNAPSHOT_FILE", other.backup).split(" "));
   assert.equal(code, 0, stderr);
@@ -277,8 +278,10 @@ test("a restored member refuses its old --wal-dir, and each suggested fix serves
   for (let starts = 0; starts < 2; starts++)
     assert.equal(await withClient({ dataDir: restored, walDir: `${walDir}-copied` }), VALUE);
 
-  const step = await foreignDatabaseStep({ ...config, walDir }, new NodeFileSystem(), "alone");
-  assert.match(step, /cannot use its old --wal-dir.*this is the only voter: run `etcdutl/);
+  const step = remedyText(
+    await foreignDatabaseRemedy({ ...config, walDir }, new NodeFileSystem(), { clusterCase: "alone" }),
+  );
+  assert.match(step, /cannot use its old --wal-dir.*This is the only voter.*`etcdutl/);
   const [, command] = /`etcdutl (snapshot restore [^`]+)`/.exec(step)!;
   assert.equal((await etcdutl(...command!.replace("SNAPSHOT_FILE", backup).split(" "))).code, 0);
   const oldLog = `${walDir}/set-aside/restore-1`;

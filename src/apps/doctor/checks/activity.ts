@@ -5,23 +5,24 @@
  */
 import { goDurationTextMs } from "../../../base/go/go-duration.ts";
 import type { Activity } from "../../../base/member-activity.ts";
+import type { Step } from "../../../base/remedy/problem.ts";
+import { withLead } from "../../../base/remedy/problem.ts";
+import { checkVolume, finishRestore } from "../../../base/remedy/procedures.ts";
 import { reading } from "../../../base/text/printed-command.ts";
 import {
   isServing,
   isStuck,
-  movedMembersStep,
+  movedMembersSteps,
   nameOf,
   peerCertificateStep,
   responding,
   workingEndpoint,
 } from "../cluster-facts.ts";
-import type { Etcdctl, Finding, Results, Step } from "../finding.ts";
+import type { Etcdctl, Finding, Results } from "../finding.ts";
 import { isResponding, type Survey } from "../survey.ts";
-import { busyMembers, hasBackup, lostMajority, SEE_MAJORITY_LOST } from "./lost-majority.ts";
+import { busyMembers, lostMajority, restoreSteps, SEE_MAJORITY_LOST } from "./lost-majority.ts";
 
 const START_OTHERS = "Start the members that are down, and read the log of any that exits again.";
-const RUN_RESTORE_COMMAND =
-  'stop it, run the line that was printed for it, and start it (runbook: "Restoring a backup").';
 const IF_LOST = 'If they are lost for good, follow "Most members are lost" in the runbook.';
 
 const VERBS: Readonly<Record<Activity["kind"], string>> = {
@@ -78,7 +79,7 @@ function findingOf(survey: Survey, subject: Subject, etcdctl: Etcdctl): Finding 
       summary: `member ${name} runs on the data of another cluster`,
       evidence: [`its cluster is ${clusterId}, and that of the members that serve is ${survey.clusterId}`, ...evidence],
       remedy: [
-        { text: `Waiting does not help. If the others were restored or recovered without it: ${RUN_RESTORE_COMMAND}` },
+        ...withLead("Waiting does not help. If the others were restored or recovered without it,", finishRestore()),
         {
           text: 'Otherwise check its --data-dir, or keep its data and replace it: see "One member is lost" in the runbook.',
         },
@@ -118,11 +119,10 @@ function remedyOf(survey: Survey, subject: Subject, etcdctl: Etcdctl): Step[] {
     return [...(isServed ? [] : [{ text: START_OTHERS }]), follow(`Its own advice: ${nextStep}.`)];
   const restored = all.filter(({ activity }) => activity.data === "restored").map(({ name }) => name);
   if (!isServed && restored.length > 0 && (data === "none" || data === "stored") && obstacle !== undefined)
-    return [
-      follow(
-        `It cannot start with what was restored on ${restored.join(", ")}. If you are restoring the cluster: ${RUN_RESTORE_COMMAND}`,
-      ),
-    ];
+    return withLead(
+      `It cannot start with what was restored on ${restored.join(", ")}. If you are restoring the cluster,`,
+      finishRestore(),
+    ).map(({ text }) => follow(text));
   if (kind === "waiting" && isServed) {
     const path = data === "none" ? "the URLs that it dials" : "their peer URLs";
     return [
@@ -150,16 +150,12 @@ function waitingSteps(survey: Survey, own: Subject, follow: (text: string) => St
   // If no member has data, doctor cannot tell a new cluster from one that has lost all its data.
   const isAllEmpty =
     responding(survey).length === 0 && busyMembers(survey).every(({ activity }) => activity.data === "none");
-  const backup = hasBackup(survey) ? "the backup at its --backup-url" : "a backup";
-  const restore = {
-    text:
-      "No member that responds has data. Unless this is a new cluster, check that the volumes are mounted. " +
-      `If no member has data left, restore ${backup}: follow "Restoring a backup" in the runbook.`,
-  };
+  const check = withLead("No member that responds has data. Unless this is a new cluster,", checkVolume("--data-dir"));
   return [
-    ...(isAllEmpty ? [restore] : []),
+    ...(isAllEmpty ? check : []),
     start,
+    ...(isAllEmpty ? restoreSteps(survey, "If the cluster has run before, and no member has data left,") : []),
     ...(usesTls ? [peerCertificateStep(etcdctl)] : []),
-    ...(mayHaveMoved ? [movedMembersStep("")] : []),
+    ...(mayHaveMoved ? movedMembersSteps("") : []),
   ];
 }

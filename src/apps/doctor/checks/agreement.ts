@@ -1,18 +1,19 @@
 /** Checks that the members have the same key-value hash and state, and run the same version. */
 
+import type { Step } from "../../../base/remedy/problem.ts";
 import { changing, reading } from "../../../base/text/printed-command.ts";
 import {
   metricsOf,
   nameOf,
   namesOf,
-  replaceStep,
+  replaceSteps,
   reportsDifference,
   responding,
   saveStep,
   snapshotName,
   workingEndpoint,
 } from "../cluster-facts.ts";
-import type { Etcdctl, Finding, Results, Step } from "../finding.ts";
+import type { Etcdctl, Finding, Results } from "../finding.ts";
 import { metricValue } from "../metrics.ts";
 import type { Difference, KeyHash, MemberSurvey, Survey } from "../survey.ts";
 import { separations } from "./identity.ts";
@@ -108,7 +109,7 @@ function disagreementSteps(
       ? { text: `Keep the data directory of ${nameOf(member)}, which gives no snapshot.` }
       : saveStep(survey, { subject: `member-${member.id}`, name: nameOf(member) }, etcdctl(member.endpoint!.url));
   if (outliers.length > 0)
-    return outliers.flatMap((member) => [save(member), replaceStep(survey, member, "Stop it, and")]);
+    return outliers.flatMap((member) => [save(member), ...replaceSteps(survey, member, "Stop it, and")]);
   return [
     ...involved.map(save),
     {

@@ -1,5 +1,6 @@
 /** Checks the quorum and fault tolerance, lagging members, and members that were added but never started. */
 import { CATCH_UP_PROBLEMS, type CatchUp, catchUpText } from "../../../base/catch-up.ts";
+import type { Step } from "../../../base/remedy/problem.ts";
 import { changing, reading } from "../../../base/text/printed-command.ts";
 import {
   hasOnlySharedUrls,
@@ -20,7 +21,7 @@ import {
   strayEndpoint,
   workingEndpoint,
 } from "../cluster-facts.ts";
-import type { Etcdctl, Finding, Results, Step } from "../finding.ts";
+import type { Etcdctl, Finding, Results } from "../finding.ts";
 import { isResponding, LAG_ENTRIES_MAX, type MemberSurvey, type RespondingMember, type Survey } from "../survey.ts";
 import { lostMajority, recoverySteps, SEE_MAJORITY_LOST } from "./lost-majority.ts";
 import { sicknessText } from "./sickness.ts";
@@ -136,7 +137,7 @@ function noQuorum(survey: Survey, etcdctl: Etcdctl): Finding {
             ...(advised.length > 0
               ? [{ text: `Follow the advice of ${namesOf(advised)} below, which may make a recovery needless.` }]
               : []),
-            ...recoverySteps(survey, "Only if a majority is lost for good:"),
+            ...recoverySteps(survey, "Only if a majority is lost for good,"),
           ],
   };
 }

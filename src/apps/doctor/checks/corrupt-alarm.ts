@@ -3,9 +3,10 @@
  * on the current hashes. It clears the alarm only if they agree, and replaces a member only if a majority agrees
  * without that member.
  */
+import type { Step } from "../../../base/remedy/problem.ts";
 import { changing, reading } from "../../../base/text/printed-command.ts";
-import { alarmedIds, nameOf, namesOf, replaceStep, workingEndpoint } from "../cluster-facts.ts";
-import type { Etcdctl, Finding, Step } from "../finding.ts";
+import { alarmedIds, nameOf, namesOf, replaceSteps, workingEndpoint } from "../cluster-facts.ts";
+import type { Etcdctl, Finding } from "../finding.ts";
 import type { Survey } from "../survey.ts";
 import { agreeingMajority, hashesDiffer } from "./agreement.ts";
 
@@ -54,6 +55,6 @@ function remedy(survey: Survey, id: string, etcdctl: readonly string[]): Step[] 
   const lead = "The others agree. If it cannot give a hash, stop it, keep its data directory, and";
   return [
     again(`No hash of ${namesOf(unchecked)} could be compared. Start what is down, and let it catch up.`),
-    ...(named === undefined ? [] : [replaceStep(survey, named, lead)]),
+    ...(named === undefined ? [] : replaceSteps(survey, named, lead)),
   ];
 }

@@ -3,10 +3,10 @@
  * therefore reject (quota-guard.ts). A key group is a set of its keys with the same folder and name prefix
  * (key-groups.ts). Doctor cannot know which objects are unwanted, so every suggested command is read-only.
  */
+import type { Step } from "../../../base/remedy/problem.ts";
 import { humanBytes } from "../../../base/text/human-bytes.ts";
 import { type PrintedCommand, reading } from "../../../base/text/printed-command.ts";
 import { hasRawBytes } from "../../../base/text/raw-text.ts";
-import type { Step } from "../finding.ts";
 import type { KeyGroup, ResourceContents } from "../key-groups.ts";
 import { prefixArgument, type ResourceSpace } from "../resource-metrics.ts";
 import type { Probe } from "../survey.ts";

@@ -1,4 +1,7 @@
 /** Checks for members that have detected damage on their own disk. */
+import type { Step } from "../../../base/remedy/problem.ts";
+import { withLead } from "../../../base/remedy/problem.ts";
+import { recoverCluster, restoreBackup } from "../../../base/remedy/procedures.ts";
 import { changing, reading } from "../../../base/text/printed-command.ts";
 import {
   damageOf,
@@ -7,14 +10,13 @@ import {
   isStuck,
   metricsOf,
   nameOf,
-  replaceStep,
+  replaceSteps,
   reportsDifference,
   responding,
-  restoreFlags,
   snapshotName,
   workingEndpoint,
 } from "../cluster-facts.ts";
-import type { Etcdctl, Results, Step } from "../finding.ts";
+import type { Etcdctl, Results } from "../finding.ts";
 import type { MemberSurvey, RespondingMember, Survey } from "../survey.ts";
 import { activityEvidence } from "./activity.ts";
 import { dataDiffers } from "./data-differs.ts";
@@ -71,7 +73,7 @@ export function* checkDamage(survey: Survey, etcdctl: Etcdctl): Results {
             ? rescueSteps(survey, member, etcdctl)
             : isLastResort
               ? lastResortSteps(survey, member, silent, etcdctl)
-              : [replaceStep(survey, member, "Check its disk. Stop it, keep its data directory, and")],
+              : replaceSteps(survey, member, "Check its disk. Stop it, keep its data directory, and"),
     };
   }
 }
@@ -112,10 +114,7 @@ function lastResortSteps(
       text: "Save its data, which works if its database is intact:",
       command: changing`${etcdctl(member.endpoint.url)} snapshot save ${file}`,
     },
-    {
-      text: "If no voter becomes intact, stop all members, and print a plan for recovery from their directories. Add --salvage if it asks for that, which lists what is lost:",
-      command: reading`etcdutl recover DATA_DIR OTHER_DATA_DIRS ${restoreFlags(member)}`,
-    },
+    ...withLead("If no voter becomes intact,", recoverCluster({ member: { name: member.name }, isDamaged: true })),
   ];
 }
 
@@ -135,6 +134,7 @@ function standbySteps(survey: Survey, member: RespondingMember, etcdctl: Etcdctl
 
 function rescueSteps(survey: Survey, member: RespondingMember, etcdctl: Etcdctl): Step[] {
   const file = snapshotName(survey, `rescue-${member.id}`);
+  const alone = { member: { name: member.name }, isAlone: true };
   return [
     {
       text: "Do not stop it: it would not start again. Rewrite its database, which works while the damaged pages are cached:",
@@ -144,13 +144,7 @@ function rescueSteps(survey: Survey, member: RespondingMember, etcdctl: Etcdctl)
       text: "Save its data, which works if the database is intact:",
       command: changing`${etcdctl(member.endpoint.url)} snapshot save ${file}`,
     },
-    {
-      text: "If the damage stays, stop it, and restore that file or else a backup:",
-      command: changing`etcdutl snapshot restore ${file} ${restoreFlags(member)}`,
-    },
-    {
-      text: "If there is no such file, stop it, and print a plan for recovery from its own files. Add --salvage if it asks for that, which lists what is lost:",
-      command: reading`etcdutl recover DATA_DIR ${restoreFlags(member)}`,
-    },
+    ...withLead("If the damage stays,", restoreBackup({ ...alone, file, state: "that file or else a backup" })),
+    ...withLead("If there is no such file,", recoverCluster({ ...alone, isDamaged: true })),
   ];
 }

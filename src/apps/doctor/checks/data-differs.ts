@@ -1,8 +1,10 @@
 /** The finding for a member that has found at its start that its data is not that of other voters. */
 import { NO_MAJORITY_TEXT } from "../../../base/errors/damage-refusal.ts";
-import { reading } from "../../../base/text/printed-command.ts";
-import { damageOf, nameOf, namesOf, replaceStep, restoreFlags } from "../cluster-facts.ts";
-import type { Finding, Step } from "../finding.ts";
+import type { Step } from "../../../base/remedy/problem.ts";
+import { withLead } from "../../../base/remedy/problem.ts";
+import { recoverCluster } from "../../../base/remedy/procedures.ts";
+import { damageOf, nameOf, namesOf, replaceSteps } from "../cluster-facts.ts";
+import type { Finding } from "../finding.ts";
 import { isResponding, type RespondingMember, type Survey } from "../survey.ts";
 
 export function dataDiffers(survey: Survey, member: RespondingMember): Finding {
@@ -17,7 +19,7 @@ export function dataDiffers(survey: Survey, member: RespondingMember): Finding {
     remedy: isOutvoted
       ? [
           { text: "By default it sets its database aside and copies the majority's. Its log says what holds that up." },
-          replaceStep(survey, member, "If it cannot, stop it, keep its data directory, and"),
+          ...replaceSteps(survey, member, "If it cannot, stop it, keep its data directory, and"),
         ]
       : disputeSteps(survey, member),
   };
@@ -28,14 +30,16 @@ function disputeSteps(survey: Survey, member: RespondingMember): Step[] {
   const silent = voters.filter((other) => !isResponding(other));
   const serving = voters.filter((other) => isResponding(other) && damageOf(other).length === 0);
   if (serving.length > voters.length / 2)
-    return [
-      replaceStep(survey, member, `To keep what ${namesOf(serving)} serve, stop it, keep its data directory, and`),
-    ];
+    return replaceSteps(
+      survey,
+      member,
+      `To keep what ${namesOf(serving)} serve, stop it, keep its data directory, and`,
+    );
   return [
     ...(silent.length === 0 ? [] : [{ text: `Start ${namesOf(silent)}: a majority that agrees repairs the others.` }]),
-    {
-      text: `If no majority agrees, stop all members, and choose the one whose data to keep. To keep that of ${nameOf(member)}, print a plan on its machine:`,
-      command: reading`etcdutl recover DATA_DIR ${restoreFlags(member)}`,
-    },
+    ...withLead(
+      `If no majority agrees, choose the member whose data to keep. To keep that of ${nameOf(member)},`,
+      recoverCluster({ member: { name: member.name }, isChosen: true }),
+    ),
   ];
 }

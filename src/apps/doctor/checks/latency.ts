@@ -2,9 +2,10 @@
  * Checks disk and peer latency, using the histograms that each member has kept since it started. Also checks for CPU
  * starvation.
  */
+import type { Step } from "../../../base/remedy/problem.ts";
 import { changing, reading } from "../../../base/text/printed-command.ts";
 import { isServing, metricsOf, nameOf, responding } from "../cluster-facts.ts";
-import type { Etcdctl, Finding, Results, Step } from "../finding.ts";
+import type { Etcdctl, Finding, Results } from "../finding.ts";
 import { type Buckets, histogram, metricValue } from "../metrics.ts";
 import type { RespondingMember, Survey } from "../survey.ts";
 

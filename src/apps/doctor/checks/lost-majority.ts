@@ -3,9 +3,11 @@
  * waiting does not help.
  */
 import type { Activity, DataState } from "../../../base/member-activity.ts";
-import { reading } from "../../../base/text/printed-command.ts";
-import { damageOf, isServing, metricsOf, nameOf, namesOf, responding, restoreFlags } from "../cluster-facts.ts";
-import type { Results, Step } from "../finding.ts";
+import type { Step } from "../../../base/remedy/problem.ts";
+import { withLead } from "../../../base/remedy/problem.ts";
+import { type BackupPlace, recoverCluster, restoreBackup } from "../../../base/remedy/procedures.ts";
+import { damageOf, isServing, metricsOf, nameOf, namesOf, responding } from "../cluster-facts.ts";
+import type { Results } from "../finding.ts";
 import { isResponding, type Survey } from "../survey.ts";
 import { RESTORABLE_TIME } from "./backup-evidence.ts";
 
@@ -72,25 +74,33 @@ function voterCount(survey: Survey, busy: readonly BusyMember[]): number {
 export function* checkLostMajority(survey: Survey): Results {
   const lost = lostMajority(survey);
   if (lost.length === 0) return;
-  const backup = hasBackup(survey) ? "the backup at the members' --backup-url" : "a backup";
   yield {
     code: "majority-lost",
     severity: "critical",
     summary: "too few members have usable data for a quorum",
     evidence: lost.map(({ name, activity }) => `${name} ${LOSSES[activity.data!]}`),
     remedy: [
-      {
-        text: "They cannot repair this by themselves. If a volume is only not mounted, or a member with intact data is down, fix that first.",
-      },
-      ...recoverySteps(survey, 'Otherwise follow "Most members are lost" in the runbook:'),
-      { text: `If no data directory is usable, restore ${backup}: follow "Restoring a backup" in the runbook.` },
+      ...recoverySteps(
+        survey,
+        'They cannot repair this by themselves. If a volume is only not mounted, or a member with intact data is down, fix that instead. Otherwise follow "Most members are lost" in the runbook.',
+      ),
+      ...restoreSteps(survey, "If no data directory is usable,"),
     ],
   };
 }
 
-/**
- * Returns the steps for `etcdutl recover`. `lead` is the start of the instruction's text, and must end with a colon.
- */
+function backupOf(survey: Survey): BackupPlace | undefined {
+  return hasBackup(survey) ? { url: survey.archive?.url ?? "BACKUP_URL" } : undefined;
+}
+
+/** Returns the steps that restore all members. `lead` states when they apply. */
+export function restoreSteps(survey: Survey, lead: string): Step[] {
+  const backup = backupOf(survey);
+  const state = backup === undefined ? "a snapshot" : "the backup at the members' --backup-url";
+  return withLead(lead, restoreBackup({ member: { name: "" }, backup, state }));
+}
+
+/** Returns the steps for `etcdutl recover`. `lead` states when they apply. */
 export function recoverySteps(survey: Survey, lead: string): Step[] {
   const members = responding(survey);
   const [newest] = members.toSorted((a, b) => b.state.committedIndex - a.state.committedIndex);
@@ -99,13 +109,11 @@ export function recoverySteps(survey: Survey, lead: string): Step[] {
   const save = {
     text: `Stop no member before you have saved the data of ${namesOf(damaged)}, as disk-damaged says: it may be the last copy.`,
   };
-  const backup = hasBackup(survey) ? [`--backup-url=${survey.archive?.url ?? "BACKUP_URL"}`] : [];
-  const key = backup.length > 0 ? " An encrypted backup also needs --identity." : "";
+  const backup = backupOf(survey);
+  const steps = recoverCluster({ member: { name: newest?.name ?? name }, backup });
   return [
     ...(damaged.length > 0 ? [save] : []),
-    {
-      text: `${lead} stop all members, also those that wait.${key} Print a plan for recovery from the data that is left:`,
-      command: reading`etcdutl recover DATA_DIR ${restoreFlags(newest ?? { name })} ${backup}`,
-    },
+    ...withLead(lead, steps),
+    ...(backup === undefined ? [] : [{ text: "An encrypted backup also needs --identity." }]),
   ];
 }

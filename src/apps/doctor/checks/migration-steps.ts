@@ -2,9 +2,10 @@
  * The next steps of a migration to etcd-ts, for a healthy cluster in which every member was surveyed. The steps cover
  * only one member. The leader may change or a member may fail in the meantime, so the last step is to run doctor again.
  */
+import type { Step } from "../../../base/remedy/problem.ts";
 import { changing, reading } from "../../../base/text/printed-command.ts";
 import { nameOf, namesOf, snapshotName, workingEndpoint } from "../cluster-facts.ts";
-import type { Etcdctl, Step } from "../finding.ts";
+import type { Etcdctl } from "../finding.ts";
 import type { MemberSetup } from "../migration-survey.ts";
 import { GUIDE, type MigrationFacts, minorOf, OWN_MINOR, runsEtcdTs, unmigrated } from "./migration.ts";
 

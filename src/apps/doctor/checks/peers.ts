@@ -5,7 +5,7 @@ import {
   isConnected,
   isServing,
   metricsOf,
-  movedMembersStep,
+  movedMembersSteps,
   nameOf,
   namesOf,
   responding,
@@ -80,7 +80,7 @@ function* checkPeerUrls(survey: Survey, member: RespondingMember, etcdctl: Etcdc
             text: "If it has moved, register the URL at which it listens now. Otherwise check the firewall.",
             command: changing`${etcdctl(workingEndpoint(survey))} member update ${member.id} --peer-urls=${advertised ?? "PEER_URL"}`,
           }
-        : movedMembersStep(member.name),
+        : movedMembersSteps(member.name)[0]!,
     ],
   });
   const others = responding(survey).filter((other) => other !== member);

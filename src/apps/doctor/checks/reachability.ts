@@ -1,4 +1,5 @@
 /** Checks for members and endpoints that do not respond, or that belong to another cluster. */
+import type { Step } from "../../../base/remedy/problem.ts";
 import { reading } from "../../../base/text/printed-command.ts";
 import { connectionAdvice } from "../../../wire/client/connection-advice.ts";
 import {
@@ -11,18 +12,18 @@ import {
   isReplaceable,
   isServing,
   isStandby,
-  movedMembersStep,
+  movedMembersSteps,
   nameOf,
   namesOf,
   notCheckedReason,
   peerCertificateStep,
-  replaceStep,
+  replaceSteps,
   responding,
   saveStep,
   strayEndpoint,
   workingEndpoint,
 } from "../cluster-facts.ts";
-import type { Etcdctl, Finding, Results, Step } from "../finding.ts";
+import type { Etcdctl, Finding, Results } from "../finding.ts";
 import { type EndpointSurvey, isResponding, type MemberSurvey, type Survey } from "../survey.ts";
 import { separations } from "./identity.ts";
 
@@ -156,7 +157,7 @@ function noQuorumSteps(etcdctl: Etcdctl): Step[] {
   const useOtherEndpoints =
     "If other members run, give doctor their URLs first: one that is catching up serves no clients yet.";
   const certificate = peerCertificateStep(etcdctl);
-  return [{ ...certificate, text: `${useOtherEndpoints} ${certificate.text}` }, movedMembersStep("")];
+  return [{ ...certificate, text: `${useOtherEndpoints} ${certificate.text}` }, ...movedMembersSteps("")];
 }
 
 /** True if `separate-clusters` covers the endpoint. It may be the side whose data to keep. */
@@ -204,7 +205,9 @@ function unresponsiveMember(survey: Survey, member: MemberSurvey, endpoint: Endp
       summary: `member ${nameOf(member)} is unreachable, also for its peers: it is down or cut off`,
       evidence: [...finding.evidence, `not connected to it: ${namesOf(witnesses)}`],
     }),
-    remedy: isReplaceable(survey, member) ? [...remedy, replaceStep(survey, member, "If its data is lost,")] : remedy,
+    remedy: isReplaceable(survey, member)
+      ? [...remedy, ...replaceSteps(survey, member, "If its data is lost,")]
+      : remedy,
   };
 }
 

@@ -2,9 +2,10 @@
  * Checks for members whose flags would not let them rejoin after losing their data. Members report this in their
  * metrics.
  */
+import type { Step } from "../../../base/remedy/problem.ts";
 import { changing } from "../../../base/text/printed-command.ts";
 import { metricsOf, nameOf, rejoinRisk, responding, rootLoginOf, workingEndpoint } from "../cluster-facts.ts";
-import type { Etcdctl, Finding, Results, Step } from "../finding.ts";
+import type { Etcdctl, Finding, Results } from "../finding.ts";
 import type { RespondingMember, Survey } from "../survey.ts";
 
 export function* checkRejoin(survey: Survey, etcdctl: Etcdctl): Results {

@@ -3,11 +3,12 @@
  * quotas. `features/quota/rules/quota-guard.ts` defines the quota guard.
  */
 
+import type { Step } from "../../../base/remedy/problem.ts";
 import { humanBytes } from "../../../base/text/human-bytes.ts";
 import { changing, reading } from "../../../base/text/printed-command.ts";
 import { parseObjectKey } from "../../kubernetes/object-key.ts";
 import { alarmedIds, clearNoSpaceStep, metricsOf, namesOf, responding, workingEndpoint } from "../cluster-facts.ts";
-import type { Etcdctl, Finding, Step } from "../finding.ts";
+import type { Etcdctl, Finding } from "../finding.ts";
 import { metricValue } from "../metrics.ts";
 import { prefixArgument, type ResourceSpace, resourceSpaces, storedBytes } from "../resource-metrics.ts";
 import type { RespondingMember, Survey } from "../survey.ts";

@@ -2,9 +2,10 @@
  * Reports the members that the cluster itself finds sick right now. Every etcd-ts member names its peers too, so this
  * works even if the sick member does not respond.
  */
+import type { Step } from "../../../base/remedy/problem.ts";
 import { reading } from "../../../base/text/printed-command.ts";
 import { isConnected, nameOf, namesOf, responding, witnessesOf } from "../cluster-facts.ts";
-import type { Results, Step } from "../finding.ts";
+import type { Results } from "../finding.ts";
 import { isResponding, type RespondingMember, type Survey } from "../survey.ts";
 
 interface Sickness {

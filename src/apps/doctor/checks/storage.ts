@@ -1,6 +1,7 @@
 /** Checks alarms and database sizes. */
 import { reportedDamage } from "../../../base/errors/damage-refusal.ts";
 import { STOPPED_PREFIX } from "../../../base/proto/follow-methods.ts";
+import type { Step } from "../../../base/remedy/problem.ts";
 import { humanBytes } from "../../../base/text/human-bytes.ts";
 import { changing, reading } from "../../../base/text/printed-command.ts";
 import {
@@ -14,7 +15,7 @@ import {
   responding,
   snapshotName,
 } from "../cluster-facts.ts";
-import type { Etcdctl, Finding, Results, Step } from "../finding.ts";
+import type { Etcdctl, Finding, Results } from "../finding.ts";
 import { metricValue } from "../metrics.ts";
 import type { MemberState, RespondingMember, Survey } from "../survey.ts";
 import { corruptAlarm } from "./corrupt-alarm.ts";

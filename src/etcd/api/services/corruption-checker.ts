@@ -12,8 +12,12 @@ import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import { goDurationTextMs } from "../../../base/go/go-duration.ts";
 import { sleep, type Timer } from "../../../base/io/clock.ts";
 import { AlarmAction, AlarmRequest, AlarmType } from "../../../base/proto/generated/rpc.ts";
+import { withLead } from "../../../base/remedy/problem.ts";
+import { replaceMember } from "../../../base/remedy/procedures.ts";
+import { reading } from "../../../base/text/printed-command.ts";
 import { BootstrapError } from "../../disk/bootstrap-error.ts";
 import { requestTimeoutMs } from "../../member/config/member-config.ts";
+import { joinFacts, memberPlace } from "../../member/config/member-place.ts";
 import type { Member } from "../../member/member.ts";
 import type { HashKv } from "../../member/peer/peer-server.ts";
 import type { PeerRequests } from "../../member/peer-transport.ts";
@@ -114,7 +118,12 @@ export class CorruptionChecker {
     if (mismatches > 0) {
       const reason = `${localId} found data inconsistency with peers`;
       logger.error("checkInitialHashKV failed", { error: reason });
-      throw new BootstrapError(reason);
+      const replace = replaceMember(memberPlace(config), joinFacts(config));
+      const remedy = [
+        { text: "Check that the others agree and have a quorum:", command: reading`etcdctl doctor` },
+        ...withLead("If they do, keep its data directory, and", replace),
+      ];
+      throw new BootstrapError(reason, { problem: { summary: "the member's data differs from its peers'", remedy } });
     }
     logger.info("initial corruption checking passed; no corruption", { "local-member-id": localId });
   }

@@ -1,6 +1,9 @@
 /** The error classes of the bbolt backend. Callers distinguish errors by class and field, never by message text. */
+import { resolve } from "node:path";
 import { type ByteRange, DamageError } from "../../../base/errors/damage-error.ts";
 import { reasonOf } from "../../../base/errors/failure-reason.ts";
+import { type Problem, ProblemError } from "../../../base/remedy/problem.ts";
+import { reading } from "../../../base/text/printed-command.ts";
 
 /** The database file is corrupt. The message names the file, the page and the reason. */
 export class BoltDamagedError extends DamageError {
@@ -27,13 +30,24 @@ export class BoltUnsupportedError extends Error {
   }
 }
 
+/** Another process has locked this database or WAL segment. */
+export function lockedProblem(path: string): Problem {
+  return {
+    summary: "another process uses the data directory",
+    remedy: [
+      { text: "Find the member or etcdutl that uses it:", command: reading`lsof ${resolve(path)}` },
+      { text: "Stop that process, or give this member its own --data-dir and --wal-dir." },
+    ],
+  };
+}
+
 /** The file is locked by another process, or by another open handle in this process. */
-export class BoltLockedError extends Error {
+export class BoltLockedError extends ProblemError {
   override readonly name = "BoltLockedError";
   readonly path: string;
 
   constructor(path: string) {
-    super(`${path}: locked by another process`);
+    super(`${path}: locked by another process`, { problem: lockedProblem(path) });
     this.path = path;
   }
 }

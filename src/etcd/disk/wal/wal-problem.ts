@@ -1,6 +1,8 @@
 /** WAL failures: the problems that reading can return, and the error for a failed write. */
 import { type ByteRange, DamageError } from "../../../base/errors/damage-error.ts";
 import { reasonOf } from "../../../base/errors/failure-reason.ts";
+import type { ProblemOptions } from "../../../base/remedy/problem.ts";
+import { lockedProblem } from "../bolt/errors.ts";
 
 /**
  * - `noFiles`: the directory contains no segment.
@@ -69,4 +71,9 @@ export class WalWriteError extends Error {
   constructor(cause: unknown) {
     super(`writing the write-ahead log failed: ${reasonOf(cause)}`, { cause });
   }
+}
+
+/** Returns the options that give an error its remedy if another process has locked the segment. */
+export function lockOf({ kind, path }: WalProblem): ProblemOptions | undefined {
+  return kind === "locked" ? { problem: lockedProblem(path) } : undefined;
 }

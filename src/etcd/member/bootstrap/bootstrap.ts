@@ -21,7 +21,7 @@ import { repairWal } from "../../disk/wal/repair.ts";
 import { Wal } from "../../disk/wal/wal.ts";
 import type { IntactLog } from "../../disk/wal/wal-check.ts";
 import type { WalOptions } from "../../disk/wal/wal-options.ts";
-import { problemText, WalDamagedError } from "../../disk/wal/wal-problem.ts";
+import { lockOf, problemText, WalDamagedError } from "../../disk/wal/wal-problem.ts";
 import type { WalContents } from "../../disk/wal/wal-reader.ts";
 import { MemoryStorage } from "../../raft/memory-storage.ts";
 import { type Entry, type HardState, NONE, type Peer } from "../../raft/types.ts";
@@ -32,6 +32,7 @@ import type { Member } from "../../state/membership/member.ts";
 import { memberText } from "../../state/membership/member.ts";
 import { loadMembers, loadRemovedIds } from "../../state/membership/membership-store.ts";
 import type { MemberConfig } from "../config/member-config.ts";
+import { initialClusterProblem } from "../config/member-place.ts";
 import type { MemberEnvironment } from "../member-environment.ts";
 import type { OpenDatabase } from "../member-state.ts";
 import { correctMembers } from "./correct-members.ts";
@@ -145,7 +146,9 @@ function plannedCluster(config: MemberConfig): InitialCluster {
   if (!planned.ok) throw new BootstrapError(planned.reason);
   const local = planned.members.find((member) => member.name === config.name);
   if (local === undefined)
-    throw new BootstrapError(`couldn't find local name "${config.name}" in the initial cluster configuration`);
+    throw new BootstrapError(`couldn't find local name "${config.name}" in the initial cluster configuration`, {
+      problem: initialClusterProblem(config),
+    });
   return { members: planned.members, clusterId: planned.clusterId, localId: local.id };
 }
 
@@ -264,7 +267,8 @@ async function openWal(
   let opened = await Wal.open(options, start, applied, tail);
   if (!opened.ok && opened.problem.kind === "torn") {
     const repaired = await repairWal(options.fileSystem, options.directory, options.log);
-    if (!repaired.ok) throw new BootstrapError(`failed to repair the WAL: ${problemText(repaired.problem)}`);
+    if (!repaired.ok)
+      throw new BootstrapError(`failed to repair the WAL: ${problemText(repaired.problem)}`, lockOf(repaired.problem));
     options.log.info("repaired WAL", {
       path: repaired.path,
       "truncated-at": repaired.truncatedAt,
@@ -273,8 +277,10 @@ async function openWal(
     opened = await Wal.open(options, start, applied);
   }
   if (opened.ok) return { wal: opened.wal, contents: opened.contents };
-  const cause = opened.problem.kind === "locked" ? undefined : new WalDamagedError(opened.problem);
-  throw new BootstrapError(problemText(opened.problem), { cause });
+  throw new BootstrapError(
+    problemText(opened.problem),
+    lockOf(opened.problem) ?? { cause: new WalDamagedError(opened.problem) },
+  );
 }
 
 /**

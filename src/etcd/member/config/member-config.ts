@@ -4,6 +4,7 @@
  */
 
 import type { MemoryLimits } from "../../../base/io/node/memory-usage.ts";
+import { problem } from "../../../base/remedy/problem.ts";
 import type { RevisionLimits } from "../../../features/standby/rules/revision-request.ts";
 import { serverIntervalMs } from "../../../wire/http2/keepalive.ts";
 import { BootstrapError } from "../../disk/bootstrap-error.ts";
@@ -12,6 +13,7 @@ import { LOOKS_MAX } from "../../state/watch/watch-hub.ts";
 import { CONNECTION_TIMEOUT_MS } from "../peer/stall-watch.ts";
 import { type AutoCompactionPolicy, compactionPolicy } from "./compaction-policy.ts";
 import { electionTicks, type ServerConfig, validateTiming } from "./config.ts";
+import { initialClusterProblem } from "./member-place.ts";
 import { type HeapBudget, heapBudget, type MemoryBudget, memoryBudget } from "./memory-budget.ts";
 
 export interface MemberConfig
@@ -79,9 +81,18 @@ export function memberConfig(config: ServerConfig, limits: MemoryLimits): Member
   const timing = validateTiming(config);
   if (timing !== undefined) throw new BootstrapError(timing);
   const initialCluster = parseUrlsMap(config.initialCluster);
-  if (!initialCluster.ok) throw new BootstrapError(`error setting up initial cluster: ${initialCluster.reason}`);
+  if (!initialCluster.ok)
+    throw new BootstrapError(`error setting up initial cluster: ${initialCluster.reason}`, {
+      problem: initialClusterProblem(config),
+    });
   const compaction = compactionPolicy(config.autoCompaction);
-  if (!compaction.ok) throw new BootstrapError(compaction.reason);
+  if (!compaction.ok)
+    throw new BootstrapError(compaction.reason, {
+      problem: problem(
+        "--auto-compaction-retention is invalid",
+        "Give a duration such as `--auto-compaction-retention=1h`, or a number of revisions with --auto-compaction-mode=revision.",
+      ),
+    });
   const follow = followRefusal(config, initialCluster.members.size);
   if (follow !== undefined) throw new BootstrapError(follow);
   const budget = { ...memoryBudget(limits.memoryBytes), ...heapBudget(limits) };

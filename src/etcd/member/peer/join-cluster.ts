@@ -21,9 +21,11 @@ export interface JoinOptions {
   readonly resolve: (hostname: string) => Promise<string | undefined>;
 }
 
+export type JoinFailure = "unreachable" | "other-members" | "unlisted" | "incompatible";
+
 export type JoinedCluster =
   | { readonly ok: true; readonly clusterId: bigint; readonly members: readonly Member[]; readonly localId: bigint }
-  | { readonly ok: false; readonly reason: string };
+  | { readonly ok: false; readonly reason: string; readonly failure?: JoinFailure };
 
 /** Fetches and validates the running cluster's membership. A failure's reason is etcd's error message. */
 export async function joinExistingCluster(requests: JoinRequests, options: JoinOptions): Promise<JoinedCluster> {
@@ -31,7 +33,7 @@ export async function joinExistingCluster(requests: JoinRequests, options: JoinO
   if (!local.ok) return local;
   const joined = await findOwnMember(requests, local.members, options);
   if (joined.ok && !(await isCompatible(requests, joined.members, joined.localId)))
-    return { ok: false, reason: "incompatible with current running cluster" };
+    return { ok: false, reason: "incompatible with current running cluster", failure: "incompatible" };
   return joined;
 }
 
@@ -59,7 +61,7 @@ async function findOwnMember(
     else return place;
   }
   const reason = "cannot fetch cluster info from peer urls: could not retrieve cluster information from the given URLs";
-  return startedBefore ?? refusal ?? { ok: false, reason };
+  return startedBefore ?? refusal ?? { ok: false, reason, failure: "unreachable" };
 }
 
 /** Assigns the IDs from a running member's list to the members in the local configuration. */
@@ -69,10 +71,15 @@ async function matched(
   { name, maxLearners, resolve }: JoinOptions,
 ): Promise<JoinedCluster> {
   const assigned = assignIds(local, existing.members, await urlComparison([...local, ...existing.members], resolve));
-  if (!assigned.ok) return { ok: false, reason: `error validating peerURLs: ${assigned.reason}` };
+  if (!assigned.ok)
+    return { ok: false, reason: `error validating peerURLs: ${assigned.reason}`, failure: "other-members" };
   const self = assigned.members.find((member) => member.name === name);
   if (self === undefined)
-    return { ok: false, reason: `couldn't find local name "${name}" in the initial cluster configuration` };
+    return {
+      ok: false,
+      reason: `couldn't find local name "${name}" in the initial cluster configuration`,
+      failure: "unlisted",
+    };
   const reason = learnersRefusal(existing.members, maxLearners);
   if (reason !== undefined) return { ok: false, reason };
   return { ok: true, clusterId: existing.clusterId, members: assigned.members, localId: self.id };

@@ -5,6 +5,8 @@
  * (ADR 0032). The leader verifies its own file first, because a rejected snapshot may be the follower's fault.
  */
 import { idHex } from "../../../base/bytes.ts";
+import { remedyText, withLead } from "../../../base/remedy/problem.ts";
+import { recoverCluster } from "../../../base/remedy/procedures.ts";
 import { type BoltSnapshot, SNAPSHOT_CHUNK_BYTES } from "../../disk/bolt/snapshot.ts";
 import type { MemoryStorage } from "../../raft/memory-storage.ts";
 import { type Message, NONE } from "../../raft/types.ts";
@@ -26,7 +28,10 @@ export type SentDatabasesHost = SuccessorHost &
  * and each leader change extends all leases.
  */
 const HANDOVERS_MAX = 3;
-const REFUSAL_STEP = "start the other voters. If they are lost for good, stop all members, and run `etcdutl recover`";
+const REFUSAL_STEP = remedyText([
+  { text: "Start the other voters." },
+  ...withLead("If they are lost for good,", recoverCluster({ member: { name: "" } })),
+]);
 
 export class SentDatabases {
   readonly #member: SentDatabasesHost;

@@ -12,8 +12,9 @@ import { ToolError } from "../../../base/errors/tool-error.ts";
 import { type Logger, SILENT_LOGGER } from "../../../base/io/logger.ts";
 import { NodeClock } from "../../../base/io/node/clock.ts";
 import { NodeFileSystem } from "../../../base/io/node/file-system.ts";
+import type { Step } from "../../../base/remedy/problem.ts";
+import { type MemberPlace, restoreBackup, restoreCommand } from "../../../base/remedy/procedures.ts";
 import { changing } from "../../../base/text/printed-command.ts";
-import { shellCommand } from "../../../base/text/shell-quote.ts";
 import type { ToolEnvironment } from "../../../etcd/disk/tool-environment.ts";
 import { absoluteArchiveUrl } from "../../../etcd/member/config/archive-url.ts";
 import type { Archive } from "../archive/archive.ts";
@@ -29,11 +30,8 @@ import { planRestore } from "./restore-plan.ts";
 export type FirstStartRequest =
   | { readonly kind: "isEmpty" }
   | { readonly kind: "newestPoint" }
-  /**
-   * Requests a message with the `etcdutl` command that restores the backup with these flags. The result is undefined if
-   * the archive is empty.
-   */
-  | { readonly kind: "advice"; readonly flags: readonly string[]; readonly identityFile: string }
+  /** Requests the steps that restore the backup for a member. The result is undefined if the archive is empty. */
+  | { readonly kind: "advice"; readonly member: MemberPlace; readonly identityFile: string }
   | {
       readonly kind: "restore";
       readonly point: string;
@@ -52,7 +50,7 @@ export interface PointWithWarnings {
 export async function serveFirstStart(
   url: string,
   request: FirstStartRequest,
-): Promise<boolean | string | undefined | PointWithWarnings> {
+): Promise<boolean | Step[] | undefined | PointWithWarnings> {
   const archive = await openArchive(url, { ...(request.kind === "restore" && request), mayBeMissing: true });
   const warnings: LoggedWarning[] = [];
   const logger: Logger = { ...SILENT_LOGGER, warn: (...warning) => void warnings.push(warning) };
@@ -81,19 +79,24 @@ export async function serveFirstStart(
 async function restoreAdvice(
   archive: Archive,
   url: string,
-  { flags, identityFile }: Extract<FirstStartRequest, { kind: "advice" }>,
-): Promise<string | undefined> {
+  { member, identityFile }: Extract<FirstStartRequest, { kind: "advice" }>,
+): Promise<Step[] | undefined> {
   const catalog = await listEnds(archive);
   if (isEmpty(catalog)) return undefined;
   const isEncrypted = catalog.histories.some(({ encryption }) => encryption !== "none");
-  const all = isEncrypted ? [...flags, `--identity=${identityFile ? resolve(identityFile) : "KEY_FILE"}`] : flags;
+  const keyFile = identityFile ? resolve(identityFile) : "BACKUP_KEY_FILE";
+  const facts = { member, backup: { url, identity: isEncrypted ? keyFile : undefined } };
   try {
     const { point } = await planRestore(archive, {});
-    return `To restore ${pointText(point)}, run: ${shellCommand(changing`etcdutl backup restore ${url} ${all}`)}`;
+    return restoreBackup({ ...facts, state: pointText(point) });
   } catch (error) {
     if (error instanceof HistoryChoiceError)
-      return `To restore: ${error.oneLine((history) => changing`etcdutl backup restore ${url} ${all} --history=${history}`)}`;
-    if (error instanceof ToolError) return `In the backup, ${error.message}`;
+      return [
+        {
+          text: `Choose what to restore: ${error.oneLine((history) => changing`${restoreCommand(facts)} --history=${history}`)}.`,
+        },
+      ];
+    if (error instanceof ToolError) return [{ text: `Check the backup, in which ${error.message}.` }];
     throw error;
   }
 }

@@ -64,9 +64,7 @@ function stepWithEntry(joiner: Joiner, own: Member): JoinStep {
     const reason = `member ${idHex(id)} may still run: its peer URL ${own.peerURLs.join()} does not lead to this process`;
     return { kind: "wait", reason };
   }
-  const reason =
-    `this member is already in the cluster as ${idHex(id)}, but its data directory is empty: ` +
-    "check that the volume is mounted, or add --join-replace if the data is lost";
+  const reason = `this member is already in the cluster as ${idHex(id)}, but its data directory is empty`;
   return { kind: "refuse", reason };
 }
 

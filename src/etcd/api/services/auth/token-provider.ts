@@ -1,6 +1,7 @@
 /** The interface that simple tokens and JWTs both implement (etcd auth.TokenProvider). */
 import { createHash } from "node:crypto";
 import type { QueuedCaller } from "../../../../base/cancellation.ts";
+import { ProblemError, problem } from "../../../../base/remedy/problem.ts";
 import type { AuthInfo } from "../../../state/auth/auth-info.ts";
 
 export interface TokenProvider {
@@ -42,8 +43,14 @@ export function tokenFingerprint(token: string): string {
 }
 
 /** The value of --auth-token is invalid, so the server does not start. */
-export class AuthOptionsError extends Error {
+export class AuthOptionsError extends ProblemError {
   override readonly name = "AuthOptionsError";
+
+  constructor(message: string) {
+    const text =
+      "Use `--auth-token=simple`, or `--auth-token=jwt,sign-method=RS256,priv-key=KEY_FILE` with a readable PEM key.";
+    super(message, { problem: problem("--auth-token is invalid", text) });
+  }
 }
 
 /** etcd's generic error message for an invalid --auth-token value. */
