@@ -1,6 +1,6 @@
 /**
- * `npm run generate`: writes src/base/proto/generated/*.ts from proto/*.proto. With --check it writes nothing and fails when
- * a file would change.
+ * `npm run generate`: writes src/base/proto/generated/*.ts from proto/*.proto. With --check it writes nothing and fails
+ * when a file would change.
  */
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";

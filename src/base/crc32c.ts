@@ -1,7 +1,7 @@
 /**
  * CRC32C (Castagnoli, reflected polynomial 0x82f63b78) by slicing-by-8. etcd uses it for WAL records, `.snap` files and
- * backend hashes (Go hash/crc32 with crc32.Castagnoli). This version is pure TypeScript; `etcd/disk/crc32c.ts` prefers a
- * native one.
+ * backend hashes (Go hash/crc32 with crc32.Castagnoli). This version is pure TypeScript; `etcd/disk/crc32c.ts` prefers
+ * a native one.
  *
  * It can be computed incrementally, like Go's `crc32.Update`: `crc32c(b, crc32c(a))` equals `crc32c(a ++ b)`.
  */

@@ -8,19 +8,18 @@ import { type Job, timerJob } from "../etcd/member/upkeep/job.ts";
 import type { Round } from "./inquiry.ts";
 import type { JoinEnvironment } from "./join/join-environment.ts";
 import { probeAll, probeMembers } from "./repair/peer-search.ts";
-import { Absences, covers } from "./rules/absence.ts";
+import { type Absences, covers } from "./rules/absence.ts";
 import { OLD_ADDRESS_TIMEOUT_MS } from "./running-quorum.ts";
 
 const WATCH_MS = 400;
 
 export function absenceWatch(
   environment: JoinEnvironment,
-  member: Pick<Member, "absences" | "fail" | "memberId" | "peers" | "state">,
+  member: Pick<Member, "fail" | "memberId" | "peers" | "state">,
+  absences: Absences,
 ): Job {
   const { clock } = environment;
-  const absences = new Absences();
   const asked = new Set<bigint>();
-  member.absences = () => absences.list(clock.now());
   const ask = async (id: bigint, urls: readonly string[]): Promise<void> => {
     asked.add(id);
     const states = await probeAll(environment, urls, OLD_ADDRESS_TIMEOUT_MS);

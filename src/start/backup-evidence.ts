@@ -1,12 +1,13 @@
 /** Asks the backup archive whether a starting member is empty beside a backup, or older than its backup. */
+
 import { reasonOf } from "../base/errors/failure-reason.ts";
 import type { Step } from "../base/remedy/problem.ts";
 import { BootstrapError } from "../etcd/disk/bootstrap-error.ts";
 import { ARCHIVE_PROBLEM, memberPlace } from "../etcd/member/config/member-place.ts";
+import { RESTORE_TERM } from "../etcd/state/apply/log-outline.ts";
 import { parseOrigin } from "../recovery/backup/lineage/origin.ts";
 import type { BackupLead } from "../recovery/backup/repair/backup-lead.ts";
 import type { Facts } from "../recovery/rules/facts.ts";
-import { RESTORE_TERM } from "../recovery/rules/findings.ts";
 import { warnOfMissingDirectory } from "./join/worker-archive.ts";
 import type { RepairEnvironment } from "./repair/repair-environment.ts";
 

@@ -16,11 +16,12 @@ import type { MemberConfig } from "../etcd/member/config/member-config.ts";
 import { emptyMemberProblem } from "../etcd/member/config/member-place.ts";
 import type { MemberNetwork } from "../etcd/member/member-parts.ts";
 import type { MaintenanceAction } from "../etcd/member/metrics/maintenance-metrics.ts";
+import { RESTORE_TERM } from "../etcd/state/apply/log-outline.ts";
 import { Follower } from "../features/standby/standby.ts";
 import { readMarker, removeMarker, writeMarker } from "../recovery/markers/marker-file.ts";
 import { updateRecord } from "../recovery/markers/member-record.ts";
 import { isFaulty } from "../recovery/rules/facts.ts";
-import { RESTORE_TERM } from "../recovery/rules/findings.ts";
+import type { BootstrapProposal } from "../recovery/rules/markers.ts";
 import { type FollowRecord, type NewcomerRecord, NO_SOURCE } from "../recovery/rules/markers.ts";
 import type { Repair } from "../recovery/rules/repair-plan.ts";
 import { absenceWatch, isWitnessedMove } from "./absence-watch.ts";
@@ -32,7 +33,6 @@ import { incarnationJob } from "./join/readmission.ts";
 import { successorWatch } from "./join/rejoin.ts";
 import { rejoinCheck } from "./join/rejoin-check.ts";
 import { requireNoRival } from "./join/rival-check.ts";
-import type { BootstrapProposal } from "./join/rules/bootstrap-step.ts";
 import { hasRun } from "./join/rules/newcomer.ts";
 import { SelfPromotion } from "./join/self-promotion.ts";
 import { proofCause } from "./rules/start-doubt.ts";
@@ -56,7 +56,9 @@ export interface LaunchPlan {
    * Adds the background jobs to the member and updates the markers. Must be called in the turn in which the member was
    * created, and resolve before it starts. Clients are served once `ready` resolves.
    */
-  attach(running: Pick<RunningMember, "member" | "corruption">): Promise<{ readonly ready: Promise<void> }>;
+  attach(
+    running: Pick<RunningMember, "member" | "corruption" | "absences">,
+  ): Promise<{ readonly ready: Promise<void> }>;
 }
 
 /** `hasForceFlag`: --force-new-cluster is set, even if this start ignores it. */
@@ -194,13 +196,13 @@ function createAttach({ round, backupLead, identity }: Inquiry, outcome: Outcome
   const { database, markers, faultyMarkerPaths } = round.survey;
   const { proposal, actions, follow, hasForceFlag, isConfirmed } = outcome;
   const doubts = { facts: { database }, found, archivedIndex: backupLead?.index ?? 0, isConfirmed };
-  return async ({ member, corruption }) => {
+  return async ({ member, corruption, absences }) => {
     const follower = follow && new Follower(environment, member, follow);
     member.follower = follower;
     const isAlone = member.state.cluster.members().length === 1;
     const newcomer = isAlone && outcome.newcomer?.formerVoters.length === 0 ? undefined : outcome.newcomer;
     if (!config.forceNewCluster) member.upkeep.add(doubtJob(environment, member, { ...doubts, newcomer }));
-    member.upkeep.add(absenceWatch(environment, member));
+    member.upkeep.add(absenceWatch(environment, member, absences));
     // The decision has taken the damage into account. The WAL mark and the record are written again.
     for (const path of faultyMarkerPaths) logger.warn("a marker file is damaged; check the disk", { path });
     if (isFaulty(markers.repairs)) await removeMarker(environment, "repairs").catch(ignoreFileError);

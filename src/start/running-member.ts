@@ -41,12 +41,15 @@ import { resourceMetricsMethod } from "../features/quota/resource-families.ts";
 import { followMethods } from "../features/standby/follow-service.ts";
 import type { WithSecondOpinionPolicy } from "../wire/tls/second-opinion-policy.ts";
 import type { Tracer } from "../wire/tracing/tracer.ts";
+import { Absences } from "./rules/absence.ts";
 import { WalMarkKeeper } from "./wal-mark-keeper.ts";
 
 export interface RunningMember extends ServingMember, WithSecondOpinionPolicy {
   /** True if the member started from an existing WAL, so that its data can be compared with its peers' data. */
   readonly isRestarted: boolean;
   readonly walMark: WalMarkKeeper;
+  /** What this member has seen of its missing peers. */
+  readonly absences: Absences;
   readonly proof: StateProof;
   readonly passwords: PasswordHasher;
   readonly audit: AuditLog | undefined;
@@ -149,6 +152,7 @@ export async function runMember(
     member,
     isRestarted,
     walMark,
+    absences: new Absences(),
     proof,
     passwords,
     secondOpinions: machine.secondOpinions,

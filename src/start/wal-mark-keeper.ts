@@ -10,11 +10,12 @@ import { ignoreFileError } from "../base/io/discard.ts";
 import type { Member } from "../etcd/member/member.ts";
 import { type Job, timerJob } from "../etcd/member/upkeep/job.ts";
 import { loadConsistentIndex } from "../etcd/state/apply/consistent-index.ts";
+import type { WalMark } from "../etcd/state/apply/log-outline.ts";
+import { RESTORE_TERM } from "../etcd/state/apply/log-outline.ts";
 import { type MarkerLocation, overwriteWalMark, writeMarker } from "../recovery/markers/marker-file.ts";
 import { claimDirectory } from "../recovery/markers/member-record.ts";
 import { forgetVouch } from "../recovery/markers/vouch.ts";
-import { RESTORE_TERM } from "../recovery/rules/findings.ts";
-import { type Claim, LOST, type WalMark } from "../recovery/rules/markers.ts";
+import { type Claim, LOST } from "../recovery/rules/markers.ts";
 import { siteOf } from "./start-mode.ts";
 
 /** The interval between writes of the mark. If the process is killed, the mark is at most this much out of date. */

@@ -1,13 +1,14 @@
 /** The life of an archive on each real store: check, shipping with merging and encryption, restore and prune. */
+
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { test } from "node:test";
 import { S3 } from "@aws-sdk/client-s3";
 import { generateIdentity, identityToRecipient } from "age-encryption";
 import { EtcdClient } from "../../src/client/etcd-client.ts";
-import { parseArchiveUrl, type S3Location } from "../../src/etcd/member/config/archive-url.ts";
+import { parseArchiveUrl, ROOT, type S3Location } from "../../src/etcd/member/config/archive-url.ts";
 import { Archive } from "../../src/recovery/backup/archive/archive.ts";
-import { isMerged, ROOT } from "../../src/recovery/backup/archive/object-names.ts";
+import { isMerged } from "../../src/recovery/backup/archive/object-names.ts";
 import { AzureStore } from "../../src/recovery/backup/store/azure-store.ts";
 import type { ObjectStore } from "../../src/recovery/backup/store/object-store.ts";
 import { s3Agents } from "../../src/recovery/backup/store/s3-agents.ts";

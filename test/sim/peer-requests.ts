@@ -10,9 +10,8 @@ import type { MemberConfig } from "../../src/etcd/member/config/member-config.ts
 import type { Member } from "../../src/etcd/member/member.ts";
 import type { PeerServer } from "../../src/etcd/member/peer/peer-server.ts";
 import type { PeerRequests } from "../../src/etcd/member/peer-transport.ts";
-import type { SummaryRequest } from "../../src/etcd/state/corruption/state-summary.ts";
+import type { RecordsRequest, SummaryRequest } from "../../src/etcd/state/corruption/state-summary.ts";
 import { SERVER_VERSION_TEXT } from "../../src/etcd/state/version/server-version.ts";
-import type { RecordsRequest } from "../../src/features/integrity/rules/state-proof.ts";
 import type { SimulatedNetwork } from "./network.ts";
 import type { SimulatedNode } from "./node.ts";
 
@@ -93,8 +92,8 @@ export class SimulatedRequests implements PeerRequests {
           }));
           const self = members.find((each) => each.peerURLs.join() === this.#node.peerUrls.join());
           // A lagging peer may list an earlier member at this address: one that was already started
-          // (src/etcd/member/peer/join-cluster.ts), or one that the others reject. With that ID, the operator would have to
-          // start again with an empty disk.
+          // (src/etcd/member/peer/join-cluster.ts), or one that the others reject. With that ID, the operator would
+          // have to start again with an empty disk.
           const isRefused = (id: bigint): boolean =>
             others.some(([, each]) => this.#network.nodeAt(each)?.running?.member.state.cluster.isRemoved(id));
           if (self?.clientURLs.length === 0 && !isRefused(self.id)) return { clusterId, members, localId: self.id };

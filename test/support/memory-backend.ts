@@ -1,7 +1,7 @@
 /**
- * A naive reference implementation of the bbolt backend (`etcd/disk/bolt`): the semantics of `etcd/state/mvcc/backend.ts` in
- * maps and sorted arrays. Committed data survives {@link MemoryBackend.crash}, and later batches are lost whole. It
- * commits only when a test calls `commit()`.
+ * A naive reference implementation of the bbolt backend (`etcd/disk/bolt`): the semantics of
+ * `etcd/state/mvcc/backend.ts` in maps and sorted arrays. Committed data survives {@link MemoryBackend.crash}, and
+ * later batches are lost whole. It commits only when a test calls `commit()`.
  */
 
 import { compareBytes, latin1, latin1Bytes } from "../../src/base/bytes.ts";

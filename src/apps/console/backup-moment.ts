@@ -1,6 +1,6 @@
 /**
- * Decides which restorable point in time ("moment") the Backups view selects for a time. `recovery/backup/archive/catalog.ts`
- * defines backup histories, bases and segments.
+ * Decides which restorable point in time ("moment") the Backups view selects for a time.
+ * `recovery/backup/archive/catalog.ts` defines backup histories, bases and segments.
  */
 import { parseMoment } from "../../recovery/backup/moment.ts";
 import type { BackupHistory } from "./protocol.ts";

@@ -1,6 +1,6 @@
 /**
- * The server's interface to time. `base/io/node` has the real implementation, and `test/sim` the simulated one. The server
- * reads the time and sets timers only through this interface. A "turn" is one iteration of the event loop.
+ * The server's interface to time. `base/io/node` has the real implementation, and `test/sim` the simulated one. The
+ * server reads the time and sets timers only through this interface. A "turn" is one iteration of the event loop.
  */
 import { realGlobal } from "./real-global.ts";
 

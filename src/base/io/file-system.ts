@@ -1,6 +1,6 @@
 /**
- * The server's interface to the disk. `base/io/node/file-system.ts` is the real implementation. `test/sim/disk.ts` is the
- * simulated one, which loses unsynced data, tears the last write, stalls, fills up and flips bits.
+ * The server's interface to the disk. `base/io/node/file-system.ts` is the real implementation. `test/sim/disk.ts` is
+ * the simulated one, which loses unsynced data, tears the last write, stalls, fills up and flips bits.
  *
  * Contract:
  * - Every method rejects (or throws) with {@link FileError}, which has the path and the errno text.

@@ -1,5 +1,6 @@
 /**
- * Output and progress of the backup commands. `recovery/backup/archive/catalog.ts` defines backup histories, bases and segments.
+ * Output and progress of the backup commands. `recovery/backup/archive/catalog.ts` defines backup histories, bases and
+ * segments.
  */
 
 import { ToolError } from "../../base/errors/tool-error.ts";

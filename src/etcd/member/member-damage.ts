@@ -5,12 +5,13 @@
  * Damage lasts as long as the damaged file is in use: until the database is replaced, or the WAL segment is released.
  * Damage that is only a failed read also clears when the same location becomes readable again (`failed-read-job.ts`).
  */
+
 import { DamageError } from "../../base/errors/damage-error.ts";
 import { DifferenceError } from "../../base/errors/damage-refusal.ts";
 import type { Clock } from "../../base/io/clock.ts";
 import type { Logger } from "../../base/io/logger.ts";
-import type { SnapshotRefusal } from "../../features/integrity/rules/state-proof.ts";
 import type { Repair } from "../../recovery/rules/repair-plan.ts";
+import type { SnapshotRefusal } from "../state/corruption/state-summary.ts";
 
 interface DamagedMember {
   readonly clock: Clock;

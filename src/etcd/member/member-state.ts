@@ -12,7 +12,7 @@ import { inflateBounded } from "../../base/io/node/inflate.ts";
 import type { ResponseHeader } from "../../base/proto/generated/rpc.ts";
 import { versionText } from "../../base/text/semver.ts";
 import { Admission } from "../../features/quota/rules/admission.ts";
-import { type PrefixLimit, PrefixQuota, parsePrefixLimits } from "../../features/quota/rules/prefix-quota.ts";
+import { PrefixQuota } from "../../features/quota/rules/prefix-quota.ts";
 import { QuotaGuard } from "../../features/quota/rules/quota-guard.ts";
 import { UsageTrend } from "../../features/quota/rules/usage-trend.ts";
 import type { ClientMemory } from "../../wire/socket/client-memory.ts";
@@ -36,6 +36,8 @@ import { type RestoredStore, StoreRestore } from "../state/mvcc/store-restore.ts
 import { discoverAllRoots } from "../state/usage/root-discovery.ts";
 import { detectStorageVersion } from "../state/version/storage-version.ts";
 import { type MemberConfig, minLeaseTtlSeconds } from "./config/member-config.ts";
+import type { PrefixLimit } from "./config/prefix-limits.ts";
+import { parsePrefixLimits } from "./config/prefix-limits.ts";
 import { entryCheck } from "./entry-check.ts";
 import type { MemberEnvironment } from "./member-environment.ts";
 import { MemoryGauge } from "./memory-gauge.ts";
@@ -256,8 +258,8 @@ function prefixLimits({ prefixQuota }: MemberConfig): readonly PrefixLimit[] {
 }
 
 /**
- * Builds the check of writes against the prefix quotas and the quota guard (`features/quota/rules/quota-guard.ts`). Returns
- * undefined if neither is configured. The store must track the usage of the prefixes from {@link prefixLimits}.
+ * Builds the check of writes against the prefix quotas and the quota guard (`features/quota/rules/quota-guard.ts`).
+ * Returns undefined if neither is configured. The store must track the usage of the prefixes from {@link prefixLimits}.
  */
 function createAdmission(config: MemberConfig, store: Store, trend: UsageTrend): Admission | undefined {
   const { quotaGuard: mode, quotaBackendBytes: quotaBytes } = config;

@@ -16,7 +16,6 @@ import type { Random } from "../../base/io/random.ts";
 import { HealthMonitor } from "../../features/health/health-monitor.ts";
 import { SickMembers } from "../../features/health/sick-members.ts";
 import { VoterDisks } from "../../features/integrity/voter-disks.ts";
-import type { Absence } from "../../start/join/rules/cluster-recognition.ts";
 import { ClientMemory, UNLIMITED } from "../../wire/socket/client-memory.ts";
 import type { Tracer } from "../../wire/tracing/tracer.ts";
 import { BackendOutOfSpaceError } from "../disk/bolt/errors.ts";
@@ -110,8 +109,6 @@ export class Member implements MemberHost {
   proveState: () => Promise<boolean>;
   /** Runs just before {@link ready}, to record on disk that the member has caught up. `WalMarkKeeper` sets this. */
   recordCatchUp: () => Promise<void> | undefined;
-  /** What this member has seen of its missing peers. `absenceWatch()` sets this. */
-  absences: () => readonly Absence[] = () => [];
   readonly #ready: PromiseWithResolvers<void>;
   readonly #parts: MemberParts;
   readonly #events: StoreEvents;

@@ -2,9 +2,9 @@
  * The interfaces of a member's connections to its peers. The real implementation speaks etcd's peer protocol
  * (`etcd/member/peer`), the simulator's is a packet queue, and a member without peers uses stubs.
  */
-import type { RecordsRequest } from "../../features/integrity/rules/state-proof.ts";
+
 import type { Message } from "../raft/types.ts";
-import type { SummaryRequest, SummaryResponse } from "../state/corruption/state-summary.ts";
+import type { RecordsRequest, SummaryRequest, SummaryResponse } from "../state/corruption/state-summary.ts";
 import type { LeaseTime } from "../state/lease/lease-time.ts";
 import type { Member } from "../state/membership/member.ts";
 import type { MemberVersions } from "../state/version/version-monitor.ts";

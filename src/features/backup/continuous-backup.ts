@@ -1,7 +1,7 @@
 /**
  * One member's continuous backup (docs/internals/backup-format.md). One member at a time, the shipper, uploads Raft
- * entries to the archive as segments. The others stand by to take over. `features/backup/rules/shipping-step.ts` decides what to
- * do next, and this file performs the I/O.
+ * entries to the archive as segments. The others stand by to take over. `features/backup/rules/shipping-step.ts`
+ * decides what to do next, and this file performs the I/O.
  *
  * `recovery/backup/archive/catalog.ts` defines backup histories, bases and segments.
  */

@@ -1,4 +1,7 @@
-/** Turns the sending away of clients on and off, as `features/health/rules/shed-rule.ts` decides from each health sample. */
+/**
+ * Turns the sending away of clients on and off, as `features/health/rules/shed-rule.ts` decides from each health
+ * sample.
+ */
 import { unreachable } from "../../base/assert.ts";
 import type { Member } from "../../etcd/member/member.ts";
 import type { Job } from "../../etcd/member/upkeep/job.ts";

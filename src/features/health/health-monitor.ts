@@ -1,6 +1,7 @@
 /**
  * Samples this member's health once per period, exchanges reports with its peers, and keeps the resulting view of the
- * cluster (ADR 0032). The meters and the rules are in `features/health/rules`. Nothing here is on the path of a request.
+ * cluster (ADR 0032). The meters and the rules are in `features/health/rules`. Nothing here is on the path of a
+ * request.
  */
 
 import type { Timer } from "../../base/io/clock.ts";

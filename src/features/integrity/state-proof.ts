@@ -19,6 +19,7 @@ import { publish } from "../../etcd/member/publication.ts";
 import type { StateSample } from "../../etcd/member/state-samples.ts";
 import type { Job } from "../../etcd/member/upkeep/job.ts";
 import { WHOLE_CLUSTER } from "../../etcd/state/corruption/compact-hash-check.ts";
+import type { SnapshotRefusal } from "../../etcd/state/corruption/state-summary.ts";
 import { differingParts, type SummaryRequest, summaryText } from "../../etcd/state/corruption/state-summary.ts";
 import type { Member as Peer } from "../../etcd/state/membership/member.ts";
 import { HashOnlyPeers } from "./hash-only-peers.ts";
@@ -29,7 +30,6 @@ import {
   doHashOnlyPeersDiffer,
   judgeProof,
   type ProofVerdict,
-  type SnapshotRefusal,
   snapshotRefusal,
 } from "./rules/state-proof.ts";
 import { TransferHold } from "./transfer-hold.ts";

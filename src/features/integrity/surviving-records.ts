@@ -3,22 +3,17 @@
  * two can hash no revision in common. But a key that the leader has not changed since the member's revision must have
  * the same record on both: its key, value, revisions and lease.
  */
-import { createHash } from "node:crypto";
+
 import { yieldTurn } from "../../base/io/clock.ts";
+import { recordsDigest } from "../../etcd/api/services/state-summaries.ts";
 import type { Member } from "../../etcd/member/member.ts";
 import { RECORDS_MAX } from "../../etcd/member/peer/records-handler.ts";
-import { Bucket } from "../../etcd/state/mvcc/backend.ts";
+import type { RecordsRequest } from "../../etcd/state/corruption/state-summary.ts";
 import { FoundRevision } from "../../etcd/state/mvcc/key-entry.ts";
 import { FROM_KEY } from "../../etcd/state/mvcc/ordered-keys.ts";
-import { revisionKey } from "../../etcd/state/mvcc/revision-key.ts";
-import type { ReceiverEvidence, RecordsRequest } from "./rules/state-proof.ts";
+import type { ReceiverEvidence } from "./rules/state-proof.ts";
 
 type Host = Pick<Member, "clock" | "isStopping" | "state">;
-
-/** Whether this member has exactly these records. Throws if its database cannot be read. */
-export function holdsRecords(member: Pick<Member, "state">, { revisions, digest }: RecordsRequest): boolean {
-  return digestOf(member, revisions) === digest;
-}
 
 /**
  * Compares all keys that were last written at or before `revision`. `peerHolds` resolves to undefined for a peer that
@@ -39,15 +34,9 @@ export async function compareSurvivors(
       if (entry.find(state.store.revision, found) && found.main <= revision) revisions.push([found.main, found.sub]);
     });
     if (revisions.length === 0) continue;
-    const holds = await peerHolds({ revisions, digest: digestOf(member, revisions) });
+    const holds = await peerHolds({ revisions, digest: recordsDigest(member, revisions) });
     if (holds !== true) return holds === false ? "contradicts" : "none";
     evidence = "confirms";
   }
   return evidence;
-}
-
-function digestOf({ state }: Pick<Member, "state">, revisions: RecordsRequest["revisions"]): string {
-  const hash = createHash("sha256");
-  for (const [main, sub] of revisions) hash.update(state.backend.get(Bucket.Key, revisionKey(main, sub)) ?? "");
-  return hash.digest("hex");
 }

@@ -1,6 +1,6 @@
 /**
- * Defragments this member's database when the policy in `features/quota/rules` calls for it and the disk has enough free space.
- * Members stagger their runs.
+ * Defragments this member's database when the policy in `features/quota/rules` calls for it and the disk has enough
+ * free space. Members stagger their runs.
  */
 
 import { reasonOf } from "../../base/errors/failure-reason.ts";

@@ -1,6 +1,6 @@
 /**
- * The metrics of space usage per resource, of the quota guard (`features/quota/rules/quota-guard.ts`) and of prefix quotas. etcd
- * has none of them.
+ * The metrics of space usage per resource, of the quota guard (`features/quota/rules/quota-guard.ts`) and of prefix
+ * quotas. etcd has none of them.
  */
 
 import { utf8 } from "../../base/bytes.ts";

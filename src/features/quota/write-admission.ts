@@ -1,6 +1,6 @@
 /**
- * Checks a write against the quota guard and the prefix quotas (`features/quota/rules/admission.ts`) before it is proposed, and
- * logs writes that exceed a prefix quota.
+ * Checks a write against the quota guard and the prefix quotas (`features/quota/rules/admission.ts`) before it is
+ * proposed, and logs writes that exceed a prefix quota.
  */
 
 import type { TxnRequest } from "../../base/proto/generated/rpc.ts";

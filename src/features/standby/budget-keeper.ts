@@ -5,9 +5,9 @@
 
 import type { Clock } from "../../base/io/clock.ts";
 import { LateAttempts, type Transfer } from "../../base/transfer-speed.ts";
+import type { Budget } from "../../recovery/rules/markers.ts";
 import {
   afterTransfer,
-  type Budget,
   charged,
   type READS_ALLOWED,
   repaid,

@@ -3,12 +3,13 @@
  * entries are applied. Each batch is therefore applied to the state for which it was planned, and an alarm cannot
  * reject one revision and then let the next one through.
  */
+
 import { etcdError } from "../../base/errors/etcd-error.ts";
 import { sleep } from "../../base/io/clock.ts";
 import { Semaphore } from "../../base/io/semaphore.ts";
 import { AlarmType } from "../../base/proto/generated/rpc.ts";
 import type { Member } from "../../etcd/member/member.ts";
-import type { LogRequest } from "./rules/revision-request.ts";
+import type { LogRequest } from "../../etcd/state/apply/raft-request.ts";
 
 /** The parts of the standby that are needed to propose writes and to wait until they are applied. */
 type ProposingMember = Pick<

@@ -8,9 +8,9 @@ import { inTurns } from "../../base/io/clock.ts";
 import { LeaseGrantRequest, LeaseRevokeRequest } from "../../base/proto/generated/rpc.ts";
 import { minLeaseTtlSeconds } from "../../etcd/member/config/member-config.ts";
 import type { Member } from "../../etcd/member/member.ts";
+import type { LogRequest } from "../../etcd/state/apply/raft-request.ts";
 import { RequestField } from "../../etcd/state/apply/raft-request.ts";
 import type { CopyLog } from "./copy-log.ts";
-import type { LogRequest } from "./rules/revision-request.ts";
 import type { Source } from "./source.ts";
 
 /** The parts of the standby that are needed to compare its leases with those of the source. */

@@ -2,11 +2,12 @@
 
 import { Slices } from "../../base/io/slices.ts";
 import type { Member } from "../../etcd/member/member.ts";
+import type { LogRequest } from "../../etcd/state/apply/raft-request.ts";
 import { RequestField } from "../../etcd/state/apply/raft-request.ts";
 import type { CopyLog } from "./copy-log.ts";
 import { SnapshotNeeded, SourceConflict } from "./follow-errors.ts";
 import { isOutdated, keyCount, leaseGrants, leaseTtls } from "./leases.ts";
-import { type LogRequest, RevisionRequest } from "./rules/revision-request.ts";
+import { RevisionRequest } from "./rules/revision-request.ts";
 import type { Source } from "./source.ts";
 import type { EventGroup } from "./source-watch.ts";
 

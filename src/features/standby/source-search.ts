@@ -6,10 +6,11 @@ import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { minorVersion, minorVersionText, parseVersion, versionLessThan } from "../../base/text/semver.ts";
 import { BootstrapError } from "../../etcd/disk/bootstrap-error.ts";
 import { SERVER_MINOR_VERSION, V3_5 } from "../../etcd/state/version/server-version.ts";
+import type { SourceMember } from "../../recovery/rules/markers.ts";
 import { isNoResponse } from "../../wire/client/connection-advice.ts";
 import { GrpcError } from "../../wire/client/grpc-error.ts";
 import { SourceRefusal, SourceUnreachable } from "./follow-errors.ts";
-import { otherUrls, type Reached, type SourceMember, withList } from "./rules/source-members.ts";
+import { otherUrls, type Reached, withList } from "./rules/source-members.ts";
 import { type Seen, Source, type SourceParts } from "./source.ts";
 
 export interface FoundSource {

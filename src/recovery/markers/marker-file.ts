@@ -1,5 +1,6 @@
 /**
- * Reads and writes single markers (`recovery/rules/markers.ts`), whether they are fields of the member's record or files.
+ * Reads and writes single markers (`recovery/rules/markers.ts`), whether they are fields of the member's record or
+ * files.
  */
 import { utf8 } from "../../base/bytes.ts";
 import { withClosing } from "../../base/io/closing.ts";

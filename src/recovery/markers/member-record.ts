@@ -1,6 +1,6 @@
 /**
- * Reads and replaces the member's record (`recovery/rules/markers.ts`). The file holds the same line of JSON twice, so that
- * one wrong byte does not make the member forget everything.
+ * Reads and replaces the member's record (`recovery/rules/markers.ts`). The file holds the same line of JSON twice, so
+ * that one wrong byte does not make the member forget everything.
  *
  * The record names its own file identity, and every write creates a new file. So a record that was copied, or put back
  * over a later one, does not match its file. Reading adds that finding as the field `copy`, which later writes keep.

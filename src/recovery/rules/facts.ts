@@ -2,17 +2,12 @@
  * The result of a survey, which reads a data directory without changing it (ADR 0061). For a damaged file, the facts
  * include whatever could still be read from it.
  */
+import type { LogPosition } from "../../etcd/state/apply/log-outline.ts";
 import type { Member } from "../../etcd/state/membership/member.ts";
 import type { MarkerValues } from "./markers.ts";
 
 /** `damaged`: the file's bytes differ from what was written. `unreadable`: the disk returns EIO. */
 export type FileState = "absent" | "intact" | "damaged" | "unreadable";
-
-export interface LogPosition {
-  readonly index: number;
-  /** The Raft term of the entry, or 0 if unknown. */
-  readonly term: number;
-}
 
 export interface Owner {
   readonly memberId: bigint;

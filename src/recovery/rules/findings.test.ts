@@ -1,11 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { WalMark } from "../../etcd/state/apply/log-outline.ts";
 import { clusterIdOf, createMember } from "../../etcd/state/membership/member.ts";
 import { leftoverForce } from "../../start/rules/leftover-force.ts";
 import { proofCause } from "../../start/rules/start-doubt.ts";
 import type { DatabaseFacts, Facts, LogFacts, Marker } from "./facts.ts";
 import { assess, knownVoters } from "./findings.ts";
-import { LOST, type MemberRecord, RECORD_FIELDS, type WalMark } from "./markers.ts";
+import { LOST, type MemberRecord, RECORD_FIELDS } from "./markers.ts";
 import { DEFAULT_MODE } from "./mode.ts";
 
 const [OWN, OTHER] = [0xan, 0xbn];

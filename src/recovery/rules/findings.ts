@@ -4,12 +4,14 @@
  *
  * `markers.ts` defines the markers, including the WAL mark.
  */
+
 import { idHex } from "../../base/bytes.ts";
 import type { DamagedPart } from "../../base/errors/damage-error.ts";
-import { type Member, sortedIds } from "../../etcd/state/membership/member.ts";
-import { hasSameUrls } from "../../start/join/rules/join-step.ts";
+import type { WalMark } from "../../etcd/state/apply/log-outline.ts";
+import { RESTORE_TERM } from "../../etcd/state/apply/log-outline.ts";
+import { hasSameUrls, type Member, sortedIds } from "../../etcd/state/membership/member.ts";
 import { type Facts, isFaulty } from "./facts.ts";
-import { LOST, MARKER_FILES, RECORD_PATH, type WalMark } from "./markers.ts";
+import { LOST, MARKER_FILES, RECORD_PATH } from "./markers.ts";
 import type { Mode } from "./mode.ts";
 import { repeatRefusal } from "./repair-plan.ts";
 import { addressChange, newlyListed } from "./site.ts";
@@ -110,12 +112,6 @@ export interface Assessment extends Findings {
   /** The WAL mark to use if the member continues with this WAL. Undefined if no WAL identifies the member. */
   readonly mark: WalMark | undefined;
 }
-
-/**
- * A restore writes the cluster's members as entries of this term, followed by a snapshot record. No leader ever has
- * this term.
- */
-export const RESTORE_TERM = 1;
 
 export function assess(facts: Facts, mode: Mode, observed: Observed = {}): Assessment {
   const standing = standingOf(facts, mode, observed);

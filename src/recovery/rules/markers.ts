@@ -1,16 +1,7 @@
-/**
- * The markers: what etcd-ts stores in a data directory beside etcd's files, and what etcd ignores. All but two are
- * fields of the member's record, one file that is replaced atomically. The WAL mark (`member/wal-mark`) records how far
- * the WAL has reached, so that a start can detect lost entries. It has its own file because it is overwritten every
- * second, and the list of repairs because it describes the disk, and outlasts the member's data.
- * `recovery/markers/marker-file.ts` adds the checksums. Each reader returns undefined for a value that no release has written.
- */
 import { idHex } from "../../base/bytes.ts";
 import { isJsonObject, type ParsedJson, parseBigJson } from "../../base/text/big-json.ts";
+import type { WalMark } from "../../etcd/state/apply/log-outline.ts";
 import { parseIdHex } from "../../etcd/state/membership/member.ts";
-import { type Budget, UNUSED_BUDGET } from "../../features/standby/rules/source-budget.ts";
-import type { SourceMember } from "../../features/standby/rules/source-members.ts";
-import type { BootstrapProposal } from "../../start/join/rules/bootstrap-step.ts";
 import type { Repair, RepairMethod } from "./repair-plan.ts";
 
 export const SET_ASIDE_FOLDER = "set-aside";
@@ -21,30 +12,43 @@ export const SET_ASIDE_FOLDER = "set-aside";
 export const RESTORE_FOLDER: RegExp = /^restore-([1-9]\d{0,8})$/;
 
 /**
- * Records how far the WAL has reached. A WAL that has lost its last writes looks complete, and only this mark shows
- * that it had more entries.
- */
-export interface WalMark {
-  readonly memberId: bigint;
-  /** The index of a committed entry that the WAL has contained, or {@link LOST}. */
-  readonly heldIndex: number;
-  /**
-   * The index of a database that was received from a peer. Up to this index, the database may legitimately be ahead of
-   * the WAL.
-   */
-  readonly receivedIndex: number;
-  /**
-   * Non-zero if the WAL may have lost entries, at least up to this index, and the member has not caught up with a
-   * leader since.
-   */
-  readonly doubtIndex: number;
-}
-
-/**
  * The value of `heldIndex` once the leader has shown that the WAL lacks entries which this member had acknowledged. A
  * later leader could not detect that, so the result must be persisted.
  */
 export const LOST: number = Number.MAX_SAFE_INTEGER;
+
+/** The new cluster on which the initial members have agreed. */
+export interface BootstrapProposal {
+  readonly token: string;
+  /** The point in the backup archive that all members restore. Empty if the cluster starts without data. */
+  readonly restorePoint: string;
+}
+
+/** A member of the cluster that a standby follows. */
+export interface SourceMember {
+  readonly id: bigint;
+  readonly isLearner: boolean;
+  /** The client URLs that the member advertises. They may be unreachable from the standby. */
+  readonly clientUrls: readonly string[];
+  /** The URLs at which this member has responded to the standby. No two members share a URL. */
+  readonly reachedUrls: readonly string[];
+}
+
+/** How much of its read budget a standby has used. */
+export interface Budget {
+  /** The read debt, in reads of the whole database. A snapshot counts as one read. */
+  readonly reads: number;
+  /** The debt of time with a snapshot stream open. A running snapshot is charged in advance up to its deadline. */
+  readonly openMs: number;
+  /** The Unix time at which `reads` and `openMs` were computed. */
+  readonly atMs: number;
+  /** The deadline of the running snapshot as a Unix time, or 0 if there is none. */
+  readonly deadlineMs: number;
+  /** The factor by which a slow link or disk stretches the deadline of a snapshot; at least 1. */
+  readonly slowness: number;
+}
+
+export const UNUSED_BUDGET: Budget = { reads: 0, openMs: 0, atMs: 0, deadlineMs: 0, slowness: 1 };
 
 /**
  * The proposal for a new cluster that this member has accepted. The record is kept until the new cluster has a quorum.
@@ -159,8 +163,8 @@ export interface FollowRecord {
   /** True if the source had authentication enabled when it last responded. Undefined if that is unknown. */
   readonly hasUsers: boolean | undefined;
   /**
-   * The `AccessLevel` (`wire/tls/standby-access.ts`) with which the source was last read. Undefined if etcd-ts 0.5.0 read
-   * it, or the record was damaged.
+   * The `AccessLevel` (`wire/tls/standby-access.ts`) with which the source was last read. Undefined if etcd-ts 0.5.0
+   * read it, or the record was damaged.
    */
   readonly accessLevel: number | undefined;
   /** The source's last known revision. It is stored so that the standby's status can show it after a restart. */

@@ -12,12 +12,12 @@ import { BoltDamagedError } from "../../etcd/disk/bolt/errors.ts";
 import { OfflineBolt, type OfflineOptions } from "../../etcd/disk/bolt/offline.ts";
 import { loadAlarms } from "../../etcd/state/alarm/alarm-store.ts";
 import { loadConsistentIndex } from "../../etcd/state/apply/consistent-index.ts";
+import { RESTORE_TERM } from "../../etcd/state/apply/log-outline.ts";
 import { loadAuthEnabled } from "../../etcd/state/auth/auth-records.ts";
 import { loadClusterVersion, loadMembers, loadRemovedIds } from "../../etcd/state/membership/membership-store.ts";
 import { type BackendReader, Bucket } from "../../etcd/state/mvcc/backend.ts";
 import { validateStorageVersion } from "../../etcd/state/version/storage-version.ts";
 import type { DatabaseContents, DatabaseFacts } from "../rules/facts.ts";
-import { RESTORE_TERM } from "../rules/findings.ts";
 import { DamagedDatabase, type EntryCheck, isWhole, readerOf } from "./damaged-database.ts";
 
 export interface SurveyOptions {

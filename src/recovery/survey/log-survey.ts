@@ -17,9 +17,10 @@ import { readSegments } from "../../etcd/disk/wal/segment-reader.ts";
 import { checkStoppedLog, type IntactLog } from "../../etcd/disk/wal/wal-check.ts";
 import { problemText } from "../../etcd/disk/wal/wal-problem.ts";
 import { reading, walExists } from "../../etcd/disk/wal/wal-reader.ts";
+import type { LogPosition } from "../../etcd/state/apply/log-outline.ts";
+import { RESTORE_TERM } from "../../etcd/state/apply/log-outline.ts";
 import { changesIn, rolesAfter, rolesOf } from "../../etcd/state/membership/logged-roles.ts";
-import type { LogFacts, LogPosition, Owner } from "../rules/facts.ts";
-import { RESTORE_TERM } from "../rules/findings.ts";
+import type { LogFacts, Owner } from "../rules/facts.ts";
 
 const NO_LOG: LogFacts = {
   state: "absent",

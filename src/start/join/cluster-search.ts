@@ -2,6 +2,7 @@
  * The search loop of a member without data. It runs until the member has joined a cluster, or until all initial members
  * agree to found a new one.
  */
+
 import { unreachable } from "../../base/assert.ts";
 import { idHex } from "../../base/bytes.ts";
 import { urlTexts } from "../../base/go/go-url.ts";
@@ -18,11 +19,12 @@ import { sortedTexts } from "../../etcd/state/membership/member.ts";
 import { urlsMapText } from "../../etcd/state/membership/member-urls.ts";
 import { removeMarker, writeMarker } from "../../recovery/markers/marker-file.ts";
 import type { Markers } from "../../recovery/rules/facts.ts";
+import type { BootstrapProposal } from "../../recovery/rules/markers.ts";
 import { ClusterFinder, TRAFFIC_VETO_MS } from "./cluster-finder.ts";
 import { Enrollment, type EnrollmentResult } from "./enrollment.ts";
 import { firstPoint, requireSameSource } from "./first-state.ts";
 import { type EmptyMember, type JoinEnvironment, voterEndpoints } from "./join-environment.ts";
-import { type BootstrapProposal, bootstrapStep, type EmptyStatus, type PeerState } from "./rules/bootstrap-step.ts";
+import { bootstrapStep, type EmptyStatus, type PeerState } from "./rules/bootstrap-step.ts";
 
 const SURVEY_RETRY_MS = 200;
 const JOIN_RETRY_MS = 1000;

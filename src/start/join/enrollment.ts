@@ -10,12 +10,12 @@ import { BootstrapError, StartRefusal } from "../../etcd/disk/bootstrap-error.ts
 import type { InitialCluster } from "../../etcd/member/bootstrap/bootstrap.ts";
 import { emptyMemberProblem } from "../../etcd/member/config/member-place.ts";
 import type { MaintenanceAction } from "../../etcd/member/metrics/maintenance-metrics.ts";
-import { isStarted, type Member } from "../../etcd/state/membership/member.ts";
+import { hasSameUrls, isStarted, type Member } from "../../etcd/state/membership/member.ts";
 import { etcdctlWords } from "../../recovery/login/printed-commands.ts";
 import { probeMembers } from "../repair/peer-search.ts";
 import { findUrlOwner, type JoinEnvironment, mayReplace, otherPeerUrls } from "./join-environment.ts";
 import { removalRefusal } from "./remaining-quorum.ts";
-import { hasSameUrls, type Joiner, type JoinStep, joinStep } from "./rules/join-step.ts";
+import { type Joiner, type JoinStep, joinStep } from "./rules/join-step.ts";
 import { isAwaitedVoter } from "./rules/newcomer.ts";
 import { recordRejoin } from "./set-aside.ts";
 

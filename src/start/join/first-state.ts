@@ -15,8 +15,8 @@ import { changing } from "../../base/text/printed-command.ts";
 import { BootstrapError, StartRefusal } from "../../etcd/disk/bootstrap-error.ts";
 import { readSmallFile, writeSmallFile } from "../../etcd/disk/small-file.ts";
 import { backupPlace, memberPlace } from "../../etcd/member/config/member-place.ts";
+import type { BootstrapProposal } from "../../recovery/rules/markers.ts";
 import type { JoinArchive, JoinEnvironment } from "./join-environment.ts";
-import type { BootstrapProposal } from "./rules/bootstrap-step.ts";
 
 function restoreSteps({ config }: JoinEnvironment): Step[] {
   return restoreBackup({ member: memberPlace(config), backup: backupPlace(config) });

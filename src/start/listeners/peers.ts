@@ -2,6 +2,7 @@
  * Connects a member to its peers: the network that carries Raft messages, and the requests that a member sends before
  * it founds or joins a cluster.
  */
+
 import { isIP } from "node:net";
 import { unreachable } from "../../base/assert.ts";
 import { type GoUrl, urlTexts } from "../../base/go/go-url.ts";
@@ -9,7 +10,6 @@ import type { Clock } from "../../base/io/clock.ts";
 import type { Logger } from "../../base/io/logger.ts";
 import { type Problem, problem } from "../../base/remedy/problem.ts";
 import { reading } from "../../base/text/printed-command.ts";
-import type { ServingMember } from "../../etcd/api/services/member-services.ts";
 import { peerServer } from "../../etcd/api/services/peer-server.ts";
 import { BootstrapError } from "../../etcd/disk/bootstrap-error.ts";
 import { type MemberConfig, requestTimeoutMs } from "../../etcd/member/config/member-config.ts";
@@ -25,13 +25,16 @@ import { bootstrapRefusal, joinRefusal } from "../../etcd/member/peer/verify-boo
 import type { SecondOpinionPolicy } from "../../wire/tls/second-opinion-policy.ts";
 import { discoverMembers } from "../discovery/initial-cluster.ts";
 import { MACHINE_RESOLVER, NameError } from "../discovery/name-resolver.ts";
+import { tokenClaim } from "../join/rules/cluster-recognition.ts";
+import { absencesText } from "../rules/absence.ts";
+import type { RunningMember } from "../running-member.ts";
 import { hurriedStep } from "./hurried-step.ts";
 
 export interface Peers {
   /** The interface through which the member talks to its peers. */
   readonly network: MemberNetwork;
   /** Call this as soon as the member runs. Returns the peer network, which serves the peer URLs. */
-  attach(running: ServingMember): PeerNetwork;
+  attach(running: RunningMember): PeerNetwork;
 }
 
 export function createPeers(options: {
@@ -42,7 +45,7 @@ export function createPeers(options: {
   secondOpinions?: SecondOpinionPolicy | undefined;
 }): Peers {
   const { config, clock, logger, dialer } = options;
-  let running!: ServingMember;
+  let running!: RunningMember;
   let connections: PeerNetwork | undefined;
   const isStreaming = (url: string): boolean => connections?.isStreaming(url) ?? false;
   const requests = new PeerRequests({ dialer, clock, logger, timeoutMs: requestTimeoutMs(config), isStreaming });
@@ -66,7 +69,11 @@ export function createPeers(options: {
       connect: ({ memberId, clusterId }) => {
         const local = { memberId, clusterId, peerUrls: urlTexts(config.advertisePeerUrls) };
         const timeouts = { readMs: config.raftReadTimeoutMs, writeMs: config.raftWriteTimeoutMs };
-        const server = peerServer(() => running);
+        const server = {
+          ...peerServer(() => running),
+          tokenClaim: () => tokenClaim(running.member.config),
+          absences: () => absencesText(running.absences.list(clock.now())),
+        };
         const step = hurriedStep(clock, { step: server.step, isHurried: () => running.shedder.isHurried });
         connections = new PeerNetwork({ local, server: { ...server, step }, dialer, timeouts, clock, logger });
         return connections;

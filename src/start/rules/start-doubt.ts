@@ -2,10 +2,12 @@
  * Decides which doubts a member starts with: about its Raft log, which restrict its votes (`etcd/raft/doubt.ts`), and
  * about its state, which it must prove before it serves. No doubt ends with time.
  */
+
 import type { DoubtOptions, Position } from "../../etcd/raft/doubt.ts";
+import { RESTORE_TERM } from "../../etcd/state/apply/log-outline.ts";
 import { copySign } from "../../recovery/rules/copy-sign.ts";
 import { type Facts, isFaulty } from "../../recovery/rules/facts.ts";
-import { type Assessment, type Findings, RESTORE_TERM } from "../../recovery/rules/findings.ts";
+import type { Assessment, Findings } from "../../recovery/rules/findings.ts";
 import type { NewcomerRecord, RecordValues } from "../../recovery/rules/markers.ts";
 
 export interface LogEvidence {

@@ -120,7 +120,7 @@ export class JoinNetwork {
         members: running.cluster.members(),
         tokenClaim: tokenClaim(running.member.config),
         memberId: running.member.memberId,
-        absences: running.member.absences(),
+        absences: running.absences.list(running.member.clock.now()),
       };
     const status = this.emptyMember(node)?.status();
     if (status !== undefined) return { kind: "empty", status };

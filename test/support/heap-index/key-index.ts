@@ -1,6 +1,6 @@
 /**
- * A reference implementation of `src/etcd/state/mvcc/key-index.ts`, with one object per key and etcd's generations, on V8's
- * heap.
+ * A reference implementation of `src/etcd/state/mvcc/key-index.ts`, with one object per key and etcd's generations, on
+ * V8's heap.
  *
  * Ranges are given as on the wire. An empty `end` means the single key, and `"\0"` means everything from the key on.
  * Otherwise the range is key <= k < end.

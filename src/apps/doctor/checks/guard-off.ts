@@ -1,6 +1,6 @@
 /**
- * Describes the members whose quota guard (`features/quota/rules/quota-guard.ts`) is off. This is not a fault in itself, so it
- * produces no finding.
+ * Describes the members whose quota guard (`features/quota/rules/quota-guard.ts`) is off. This is not a fault in
+ * itself, so it produces no finding.
  */
 import { GUARD_OFF, type GuardOffReason } from "../../../base/text/quota-guard-off.ts";
 import { isStandby, metricsOf, namesOf, responding } from "../cluster-facts.ts";

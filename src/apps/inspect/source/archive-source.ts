@@ -44,8 +44,8 @@ export interface ArchiveOptions extends Pick<ScanOptions, "onProgress"> {
   /** The highest revision that the caller will read, so that replay can stop there. */
   readonly revision?: number | undefined;
   /**
-   * Selects one of the archive's backup histories. `recovery/backup/archive/catalog.ts` defines backup histories, bases and
-   * segments.
+   * Selects one of the archive's backup histories. `recovery/backup/archive/catalog.ts` defines backup histories, bases
+   * and segments.
    */
   readonly history?: string | undefined;
   /** Files with private keys for an archive encrypted with `age`. */

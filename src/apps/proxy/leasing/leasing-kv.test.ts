@@ -1,6 +1,6 @@
 /**
- * Tests the leasing layer against a fake cluster, with late responses and outages. `test/apps/proxy/leasing-layers.test.ts`
- * tests it against a real member.
+ * Tests the leasing layer against a fake cluster, with late responses and outages.
+ * `test/apps/proxy/leasing-layers.test.ts` tests it against a real member.
  */
 import assert from "node:assert/strict";
 import { EventEmitter } from "node:events";

@@ -1,7 +1,7 @@
 /**
  * Compares the hash of this member's key space with its peers' hashes, and raises the CORRUPT alarm on a mismatch (etcd
- * server/etcdserver/corrupt.go). `etcd/state/corruption` decides which member is corrupt. This file has the peer requests,
- * the scheduling and the logging.
+ * server/etcdserver/corrupt.go). `etcd/state/corruption` decides which member is corrupt. This file has the peer
+ * requests, the scheduling and the logging.
  *
  * DIVERGES: a mismatch at a revision without keys proves nothing ({@link KeyValueHash.isAmbiguous}). etcd treats it as
  * corruption.

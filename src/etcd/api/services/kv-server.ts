@@ -17,7 +17,6 @@ import {
   RequestOp,
   TxnRequest,
 } from "../../../base/proto/generated/rpc.ts";
-import { txnOf } from "../../../features/quota/rules/admission.ts";
 import { WriteAdmission } from "../../../features/quota/write-admission.ts";
 import type { StandbyHost } from "../../../features/standby/standby-calls.ts";
 import { refuseHealthRead } from "../../../features/standby/standby-calls.ts";
@@ -28,7 +27,7 @@ import { fits, noSpaceRefusal } from "../../member/apply/no-space-alarm.ts";
 import type { Member } from "../../member/member.ts";
 import type { RequestCall } from "../../member/raft/pending-requests.ts";
 import { canonicalRequest } from "../../state/apply/canonical-request.ts";
-import { KEY_VALUE_OVERHEAD_BYTES, txnCostBytes } from "../../state/apply/quota-cost.ts";
+import { KEY_VALUE_OVERHEAD_BYTES, txnCostBytes, txnOf } from "../../state/apply/quota-cost.ts";
 import { RequestField } from "../../state/apply/raft-request.ts";
 import { type AuthInfo, NO_AUTH_INFO } from "../../state/auth/auth-info.ts";
 import { refuseRange, refuseTxn } from "../../state/auth/request-permission.ts";

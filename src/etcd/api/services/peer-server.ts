@@ -2,14 +2,12 @@
 
 import { etcdError } from "../../../base/errors/etcd-error.ts";
 import { LeaseTimeToLiveRequest } from "../../../base/proto/generated/rpc.ts";
-import { holdsRecords } from "../../../features/integrity/surviving-records.ts";
-import { tokenClaim } from "../../../start/join/rules/cluster-recognition.ts";
 import { MemberRemovedError } from "../../member/peer/peer-error.ts";
 import type { PeerServer } from "../../member/peer/peer-server.ts";
 import { openDatabaseCopy } from "../../member/snapshot/database-copy.ts";
 import { NONE } from "../../raft/types.ts";
 import type { ServingMember } from "./member-services.ts";
-import { stateSummary } from "./state-summaries.ts";
+import { holdsRecords, stateSummary } from "./state-summaries.ts";
 
 /** `running` is called lazily. The member exists by the time that the first peer request arrives. */
 export function peerServer(running: () => ServingMember): PeerServer {
@@ -19,8 +17,6 @@ export function peerServer(running: () => ServingMember): PeerServer {
     removedFromCluster: () => running().member.end(new MemberRemovedError()),
     isRemoved: (id) => running().member.state.cluster.isRemoved(id),
     members: () => running().member.state.cluster.members(),
-    tokenClaim: () => tokenClaim(running().member.config),
-    absences: () => running().member.absences(),
     saveDatabase: (index, chunks, totalBytes) =>
       running().member.snapshotFiles.databases.receive(index, chunks, undefined, totalBytes),
     openDatabase: () => openDatabaseCopy(running().member),

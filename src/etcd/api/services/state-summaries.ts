@@ -1,8 +1,11 @@
 /** Responds to a request for this member's state summary, from a starting peer or from the member itself (ADR 0067). */
 
+import { createHash } from "node:crypto";
 import { whenApplied } from "../../member/apply/when-applied.ts";
 import type { Member } from "../../member/member.ts";
-import type { SummaryRequest, SummaryResponse } from "../../state/corruption/state-summary.ts";
+import type { RecordsRequest, SummaryRequest, SummaryResponse } from "../../state/corruption/state-summary.ts";
+import { Bucket } from "../../state/mvcc/backend.ts";
+import { revisionKey } from "../../state/mvcc/revision-key.ts";
 import { runHash } from "./maintenance-server.ts";
 
 /** How long a request waits for its entry to be applied here. The caller has applied it already. */
@@ -45,4 +48,15 @@ function isAppliedSoon(member: SummaryHost, index: number): Promise<boolean> {
       resolve(false);
     });
   });
+}
+
+/** Whether this member has exactly these records. Throws if its database cannot be read. */
+export function holdsRecords(member: Pick<Member, "state">, { revisions, digest }: RecordsRequest): boolean {
+  return recordsDigest(member, revisions) === digest;
+}
+
+export function recordsDigest({ state }: Pick<Member, "state">, revisions: RecordsRequest["revisions"]): string {
+  const hash = createHash("sha256");
+  for (const [main, sub] of revisions) hash.update(state.backend.get(Bucket.Key, revisionKey(main, sub)) ?? "");
+  return hash.digest("hex");
 }

@@ -180,8 +180,8 @@ export class BoltFile {
   }
 
   /**
-   * True if the newest meta page's seal (`etcd/disk/bolt/format/meta.ts`) was damaged when the file was opened. The pages were
-   * then verified without the seal.
+   * True if the newest meta page's seal (`etcd/disk/bolt/format/meta.ts`) was damaged when the file was opened. The
+   * pages were then verified without the seal.
    */
   get hadDamagedSeal(): boolean {
     return this.pager.verifier.isCoverageInDoubt;

@@ -32,8 +32,8 @@ export interface FoundMeta {
   /** Set if the other meta page is damaged. If that page was the newer one, `meta` is the previous transaction. */
   readonly damage: { readonly offset: number; readonly reason: string } | undefined;
   /**
-   * Set if the meta page's seal (`etcd/disk/bolt/format/meta.ts`) is or may be damaged. `meta.rootChecksum` is then a recovered
-   * value (`seal-recovery.ts`).
+   * Set if the meta page's seal (`etcd/disk/bolt/format/meta.ts`) is or may be damaged. `meta.rootChecksum` is then a
+   * recovered value (`seal-recovery.ts`).
    */
   readonly hasDoubtfulSeal?: true;
 }

@@ -2,9 +2,9 @@
  * Scans past the "hole", the point where the last WAL segment stops being readable, to distinguish a torn write from
  * corruption (ADR 0002).
  *
- * Only a sync mark (`etcd/disk/wal/format/sync-mark.ts`) proves corruption. Intact entries and hard states after the hole do not:
- * one write by this server can hold any number of saves, a follower's commit index may cover entries of the same write,
- * and a WAL does not record which program wrote it.
+ * Only a sync mark (`etcd/disk/wal/format/sync-mark.ts`) proves corruption. Intact entries and hard states after the
+ * hole do not: one write by this server can hold any number of saves, a follower's commit index may cover entries of
+ * the same write, and a WAL does not record which program wrote it.
  */
 import type { Crc32c } from "../../../base/crc32c.ts";
 import type { File } from "../../../base/io/file-system.ts";

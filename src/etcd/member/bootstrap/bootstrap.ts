@@ -11,8 +11,6 @@ import { idHex, utf8 } from "../../../base/bytes.ts";
 import { urlTexts } from "../../../base/go/go-url.ts";
 import { closeAfterFailure, withClosing } from "../../../base/io/closing.ts";
 import { Metadata } from "../../../base/proto/generated/etcdserver.ts";
-import type { LogPosition } from "../../../recovery/rules/facts.ts";
-import type { WalMark } from "../../../recovery/rules/markers.ts";
 import { BootstrapError } from "../../disk/bootstrap-error.ts";
 import type { WalSnapshot } from "../../disk/wal/format/record-data.ts";
 import type { AppliedEntry } from "../../disk/wal/opened-log.ts";
@@ -25,6 +23,7 @@ import { lockOf, problemText, WalDamagedError } from "../../disk/wal/wal-problem
 import type { WalContents } from "../../disk/wal/wal-reader.ts";
 import { MemoryStorage } from "../../raft/memory-storage.ts";
 import { type Entry, type HardState, NONE, type Peer } from "../../raft/types.ts";
+import type { LogPosition, WalMark } from "../../state/apply/log-outline.ts";
 import { loggedTerm } from "../../state/apply/log-outline.ts";
 import { learnersRefusal, staticMembers } from "../../state/membership/bootstrap-members.ts";
 import { confStateOf } from "../../state/membership/conf-state-json.ts";

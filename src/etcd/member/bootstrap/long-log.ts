@@ -8,11 +8,11 @@
 
 import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import { Metadata } from "../../../base/proto/generated/etcdserver.ts";
-import type { LogPosition } from "../../../recovery/rules/facts.ts";
 import type { Span } from "../../disk/wal/log-index.ts";
 import { entryBatches, spansOf, type WalOutline } from "../../disk/wal/outlined-entries.ts";
 import type { IntactLog } from "../../disk/wal/wal-check.ts";
 import { loadConsistentIndex } from "../../state/apply/consistent-index.ts";
+import type { LogPosition } from "../../state/apply/log-outline.ts";
 import { loggedTerm } from "../../state/apply/log-outline.ts";
 import type { Backend } from "../../state/mvcc/backend.ts";
 import { type MemberConfig, minLeaseTtlSeconds } from "../config/member-config.ts";

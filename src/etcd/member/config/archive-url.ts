@@ -5,7 +5,9 @@
  */
 import { existsSync } from "node:fs";
 import { isAbsolute, resolve } from "node:path";
-import { ROOT } from "../../../recovery/backup/archive/object-names.ts";
+
+/** The folder of an archive that holds its backup histories. */
+export const ROOT = "format-1/";
 
 export interface S3Location {
   readonly kind: "s3";

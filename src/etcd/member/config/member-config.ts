@@ -5,7 +5,6 @@
 
 import type { MemoryLimits } from "../../../base/io/node/memory-usage.ts";
 import { problem } from "../../../base/remedy/problem.ts";
-import type { RevisionLimits } from "../../../features/standby/rules/revision-request.ts";
 import { serverIntervalMs } from "../../../wire/http2/keepalive.ts";
 import { BootstrapError } from "../../disk/bootstrap-error.ts";
 import { parseUrlsMap } from "../../state/membership/member-urls.ts";
@@ -67,7 +66,8 @@ export interface MemberConfig
    * A start builds the key index in bulk if there are more keys than this. A smaller index fits into the CPU's cache.
    */
   readonly bulkRestoreKeysMin: number;
-  readonly followLimits: RevisionLimits;
+  /** The size of the requests in which a member with --follow repeats the revisions of its source. */
+  readonly followLimits: { readonly smallEventsMax: number; readonly requestBytesMax: number };
 }
 
 export const DEFAULT_CATCHUP_ENTRIES = 5000;

@@ -9,7 +9,7 @@ import type { Timer } from "../../../base/io/clock.ts";
 import type { LogFields } from "../../../base/io/logger.ts";
 import type { CpuWait } from "../../../base/io/node/cpu-wait.ts";
 import type { MetricFamilies } from "../../../base/metric-families.ts";
-import type { CpuReading } from "../../../features/health/rules/vitals-meter.ts";
+import type { CpuReading } from "../../state/latency/recent-waits.ts";
 import { type RecentWaits, SAMPLE_MS, type SlowCause } from "../../state/latency/recent-waits.ts";
 import type { Platform } from "../member-environment.ts";
 import type { Job } from "../upkeep/job.ts";

@@ -8,7 +8,6 @@ import { EtcdError } from "../../../base/errors/etcd-error.ts";
 import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import type { Logger } from "../../../base/io/logger.ts";
 import { isJsonObject, parseBigJson } from "../../../base/text/big-json.ts";
-import { absencesText } from "../../../start/rules/absence.ts";
 import { httpError, isMethod } from "../../../wire/http/http-error.ts";
 import { type HttpExchange, wholeBody } from "../../../wire/http/http-exchange.ts";
 import { membersText } from "../../state/membership/member.ts";
@@ -64,7 +63,7 @@ export async function serveMembers(exchange: HttpExchange, parts: MemberParts): 
 function serveMemberList(exchange: HttpExchange, { local, server }: MemberParts): void {
   if (!isMethod(exchange, "GET")) return;
   const claim = exchange.header(TOKEN_CLAIM_HEADER) === undefined ? undefined : server.tokenClaim?.();
-  const absences = claim === undefined ? "" : absencesText(server.absences?.() ?? []);
+  const absences = claim === undefined ? "" : (server.absences?.() ?? "");
   const headers = {
     ...clusterHeader(local),
     ...JSON_TYPE,

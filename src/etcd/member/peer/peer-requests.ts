@@ -11,7 +11,7 @@ import type { Logger } from "../../../base/io/logger.ts";
 import { LeaseInternalRequest } from "../../../base/proto/generated/lease.ts";
 import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from "../../../base/proto/generated/rpc.ts";
 import { isJsonObject, type ParsedJson, parseBigJson } from "../../../base/text/big-json.ts";
-import type { RecordsRequest } from "../../../features/integrity/rules/state-proof.ts";
+import type { RecordsRequest } from "../../state/corruption/state-summary.ts";
 import {
   parseSummaryResponse,
   type SummaryRequest,

@@ -1,6 +1,5 @@
 /** The interface through which the peer network calls the local member. */
 
-import type { Absence } from "../../../start/join/rules/cluster-recognition.ts";
 import type { Message } from "../../raft/types.ts";
 import type { LeaseTime } from "../../state/lease/lease-time.ts";
 import type { Member } from "../../state/membership/member.ts";
@@ -19,7 +18,8 @@ export interface PeerServer extends RecordsServer, StateServer {
   members(): readonly Member[];
   /** A digest of this member's --initial-cluster-token. See `cluster-recognition.ts`. */
   tokenClaim?(): string;
-  absences?(): readonly Absence[];
+  /** What this member has seen of its missing peers, as a header's value. See `start/rules/absence.ts`. */
+  absences?(): string;
   /**
    * Durably stores the database of the snapshot at `index`, and resolves to its size in bytes. Stores nothing if
    * reading the chunks fails.

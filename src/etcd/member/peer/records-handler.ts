@@ -2,10 +2,11 @@
  * Serves `GET /members/records`, our extension with which a leader finds out whether this member has some records of
  * its keys (ADR 0067). The response is `true` or `false`, and so gives out no data. etcd responds with 404.
  */
+
 import { idHex } from "../../../base/bytes.ts";
-import type { RecordsRequest } from "../../../features/integrity/rules/state-proof.ts";
 import { httpError, isMethod } from "../../../wire/http/http-error.ts";
 import type { HttpExchange } from "../../../wire/http/http-exchange.ts";
+import type { RecordsRequest } from "../../state/corruption/state-summary.ts";
 import { clusterHeader, type LocalPeer } from "./peer-headers.ts";
 
 export const RECORDS_PATH = "/members/records";

@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from "node:util";
 import { CLUSTER_ID, startPeerNode } from "../../../../test/support/peer-node.ts";
 import { SILENT_LOGGER } from "../../../base/io/logger.ts";
 import { NodeClock } from "../../../base/io/node/clock.ts";
-import type { RecordsRequest } from "../../../features/integrity/rules/state-proof.ts";
+import type { RecordsRequest } from "../../state/corruption/state-summary.ts";
 import { NodeDialer } from "./node-dialer.ts";
 import { PeerRequests } from "./peer-requests.ts";
 

@@ -10,9 +10,9 @@
 import { type EtcdError, etcdError, textError } from "../../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import type { Clock } from "../../../base/io/clock.ts";
-import type { LogRequest } from "../../../features/standby/rules/revision-request.ts";
 import type { Span } from "../../../wire/tracing/span.ts";
 import type { ConfChange } from "../../raft/types.ts";
+import type { LogRequest } from "../../state/apply/raft-request.ts";
 import { encodeRaftRequest, RequestField } from "../../state/apply/raft-request.ts";
 import type { AuthInfo } from "../../state/auth/auth-info.ts";
 import { inOneBuffer } from "../../state/kv/encoded-chunks.ts";

@@ -38,3 +38,35 @@ export function outlineOf(afterIndex: number, entries: readonly Entry[]): LogOut
     changes: entries.filter(({ type }) => type !== EntryType.EntryNormal),
   };
 }
+
+export interface LogPosition {
+  readonly index: number;
+  /** The Raft term of the entry, or 0 if unknown. */
+  readonly term: number;
+}
+
+/**
+ * A restore writes the cluster's members as entries of this term, followed by a snapshot record. No leader ever has
+ * this term.
+ */
+export const RESTORE_TERM = 1;
+
+/**
+ * Records how far the WAL has reached. A WAL that has lost its last writes looks complete, and only this mark shows
+ * that it had more entries.
+ */
+export interface WalMark {
+  readonly memberId: bigint;
+  /** The index of a committed entry that the WAL has contained, or `LOST`. */
+  readonly heldIndex: number;
+  /**
+   * The index of a database that was received from a peer. Up to this index, the database may legitimately be ahead of
+   * the WAL.
+   */
+  readonly receivedIndex: number;
+  /**
+   * Non-zero if the WAL may have lost entries, at least up to this index, and the member has not caught up with a
+   * leader since.
+   */
+  readonly doubtIndex: number;
+}

@@ -2,7 +2,7 @@
  * Estimates how many bytes a request adds to the database, for the quota (etcd server/storage/quota.go). The estimates
  * are the same on every member.
  */
-import type { PutRequest, RequestOp, TxnRequest } from "../../../base/proto/generated/rpc.ts";
+import { type PutRequest, RequestOp, TxnRequest } from "../../../base/proto/generated/rpc.ts";
 import type { Backend } from "../mvcc/backend.ts";
 
 export const KEY_VALUE_OVERHEAD_BYTES = 256;
@@ -68,4 +68,9 @@ export class BackendQuota {
     if (costBytes === 0 || this.bytesMax < 0 || sizeBytes + costBytes < this.bytesMax) return true;
     return this.#reserve?.hasSpace(costBytes) === true;
   }
+}
+
+/** Wraps a put in a transaction with that one operation. */
+export function txnOf(requestPut: PutRequest): TxnRequest {
+  return TxnRequest.create({ success: [RequestOp.create({ requestPut })] });
 }

@@ -183,3 +183,8 @@ export class RaftRequestReader {
     this.idPrefix = (high | bit48) & 0xffff;
   }
 }
+
+export interface LogRequest {
+  readonly field: RequestField;
+  readonly bytes: Uint8Array;
+}

@@ -98,3 +98,16 @@ export function parseSummaryResponse(json: ParsedJson | undefined): SummaryRespo
     ? ({ ...json } as unknown as StateSummary)
     : undefined;
 }
+
+/** Asks a member whether its records at these revisions have this SHA-256. */
+export interface RecordsRequest {
+  readonly revisions: readonly (readonly [main: number, sub: number])[];
+  readonly digest: string;
+}
+
+/**
+ * Why a leader sends no snapshot.
+ * - `contradicted`: the receiver's keys are not the past of the leader's.
+ * - `unconfirmed`: the leader's data differs from a voter's, or has yet to be confirmed.
+ */
+export type SnapshotRefusal = "contradicted" | "unconfirmed";

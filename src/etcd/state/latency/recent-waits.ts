@@ -83,3 +83,11 @@ export class RecentWaits {
     return { cause: suspects.find(([, ms]) => ms > 0 && ms >= tookMs / 2)?.[0] ?? "other", cpuWaitMs, longestSyncMs };
   }
 }
+
+export interface CpuReading {
+  /** The totals since the process started. */
+  readonly waitMs: number;
+  readonly ranMs: number;
+  /** The CPU limit of the process, in cores. Infinity if it has none. */
+  readonly limit: number;
+}

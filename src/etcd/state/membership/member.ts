@@ -187,3 +187,7 @@ function texts(json: ParsedJson | undefined): readonly string[] | undefined {
   if (!Array.isArray(json)) return undefined;
   return (json as readonly ParsedJson[]).every((item) => typeof item === "string") ? (json as string[]) : undefined;
 }
+
+export function hasSameUrls({ peerUrls }: { readonly peerUrls: readonly string[] }, member: Member): boolean {
+  return sortedTexts(peerUrls).join() === sortedTexts(member.peerURLs).join();
+}

@@ -1,15 +1,8 @@
 /** Turns one reading per sample period into a member's {@link Vitals}. */
+import type { CpuReading } from "../../../etcd/state/latency/recent-waits.ts";
 import type { Vitals } from "./health-report.ts";
 import { netMs, type OwnDelay } from "./own-delay.ts";
 import { Samples } from "./samples.ts";
-
-export interface CpuReading {
-  /** The totals since the process started. */
-  readonly waitMs: number;
-  readonly ranMs: number;
-  /** The CPU limit of the process, in cores. Infinity if it has none. */
-  readonly limit: number;
-}
 
 export interface Reading {
   readonly nowMs: number;

@@ -7,6 +7,7 @@
 
 import { judgeInitialHash } from "../../../etcd/state/corruption/initial-check.ts";
 import type { PeerHashResponse } from "../../../etcd/state/corruption/peer-hash.ts";
+import type { SnapshotRefusal } from "../../../etcd/state/corruption/state-summary.ts";
 import { majorityStanding } from "../../../etcd/state/corruption/voter-hashes.ts";
 import { quorumOf } from "../../../etcd/state/membership/reconfig-check.ts";
 import type { KeyValueHash } from "../../../etcd/state/mvcc/hash.ts";
@@ -80,12 +81,6 @@ export function awaitsComparison(facts: {
  */
 export type ReceiverEvidence = "confirms" | "contradicts" | "none" | "unavailable";
 
-/** Asks a member whether its records at these revisions have this SHA-256. */
-export interface RecordsRequest {
-  readonly revisions: readonly (readonly [main: number, sub: number])[];
-  readonly digest: string;
-}
-
 /**
  * Finds out whether a leader's keys continue those of a member that needs its snapshot. `own` is the leader's hash at
  * the receiver's revision, if it can compute one with the same compaction. `revisionMax` is the highest revision that
@@ -99,13 +94,6 @@ export function receiverEvidence(
   if (own.hash === receiver.hash) return "confirms";
   return own.isAmbiguous === true ? "none" : "contradicts";
 }
-
-/**
- * Why a leader sends no snapshot.
- * - `contradicted`: the receiver's keys are not the past of the leader's.
- * - `unconfirmed`: the leader's data differs from a voter's, or has yet to be confirmed.
- */
-export type SnapshotRefusal = "contradicted" | "unconfirmed";
 
 export interface SnapshotFacts {
   /** True if the leader's database was restored or replaced, and the receiver has data to lose. */

@@ -9,12 +9,14 @@ import { crc32c } from "../../../base/crc32c.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import { inflateBounded } from "../../../base/io/node/inflate.ts";
 import { PutRequest, TxnRequest } from "../../../base/proto/generated/rpc.ts";
+import { parsePrefixLimits } from "../../../etcd/member/config/prefix-limits.ts";
+import { txnOf } from "../../../etcd/state/apply/quota-cost.ts";
 import { RequestField } from "../../../etcd/state/apply/raft-request.ts";
 import { Store } from "../../../etcd/state/mvcc/store.ts";
 import { discoverAllRoots } from "../../../etcd/state/usage/root-discovery.ts";
-import { Admission, txnOf } from "./admission.ts";
+import { Admission } from "./admission.ts";
 import { parseBlame } from "./blame.ts";
-import { PrefixQuota, parsePrefixLimits } from "./prefix-quota.ts";
+import { PrefixQuota } from "./prefix-quota.ts";
 import { QuotaGuard } from "./quota-guard.ts";
 import { UsageTrend } from "./usage-trend.ts";
 

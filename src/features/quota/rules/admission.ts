@@ -4,11 +4,12 @@
  * others use a "reserve" of extra space (`quota-guard.ts`). It covers gRPC, the gateway, locks and elections. The apply
  * path never calls it, so members with different views or settings cannot diverge.
  */
+
 import { latin1 } from "../../../base/bytes.ts";
 import { ETCD_ERRORS, EtcdError, etcdError } from "../../../base/errors/etcd-error.ts";
 import type { Inflate } from "../../../base/kubernetes-frame.ts";
-import { PutRequest, RequestOp, TxnRequest } from "../../../base/proto/generated/rpc.ts";
-import { KEY_VALUE_OVERHEAD_BYTES, txnCostBytes } from "../../../etcd/state/apply/quota-cost.ts";
+import { PutRequest, type RequestOp, TxnRequest } from "../../../base/proto/generated/rpc.ts";
+import { KEY_VALUE_OVERHEAD_BYTES, txnCostBytes, txnOf } from "../../../etcd/state/apply/quota-cost.ts";
 import { RequestField } from "../../../etcd/state/apply/raft-request.ts";
 import type { Store } from "../../../etcd/state/mvcc/store.ts";
 import { keyUpdate } from "./key-update.ts";
@@ -101,11 +102,6 @@ export class Admission {
     guard.prepare(costBytes, nowMs);
     return putsOf([...txn.success, ...txn.failure]).some(({ key }) => guard.refuses(latin1(key), costBytes));
   }
-}
-
-/** Wraps a put in a transaction with that one operation. */
-export function txnOf(requestPut: PutRequest): TxnRequest {
-  return TxnRequest.create({ success: [RequestOp.create({ requestPut })] });
 }
 
 /** Collects the puts in `ops`, including those in both branches of nested transactions. */

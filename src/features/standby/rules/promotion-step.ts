@@ -1,8 +1,10 @@
 /** Decides whether and how a standby is promoted to an independent cluster, based on a check of its source cluster. */
+
 import { idHex } from "../../../base/bytes.ts";
 import { quorumOf } from "../../../etcd/state/membership/reconfig-check.ts";
 import { clockRevision } from "../../../etcd/state/mvcc/clock-revision.ts";
-import { type SourceMember, unaccountedVoters } from "./source-members.ts";
+import type { SourceMember } from "../../../recovery/rules/markers.ts";
+import { unaccountedVoters } from "./source-members.ts";
 
 export type SourceFinding =
   /** The source takes no writes, and has the same revision, hash, leases and users as the copy. */

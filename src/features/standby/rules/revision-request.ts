@@ -6,19 +6,16 @@
  * become a range deletion if the store has no other key in that range, and the deletion of all keys of a lease may
  * become a LeaseRevoke. So the request is about as large as the one that the source applied.
  */
+
 import { assert } from "../../../base/assert.ts";
 import { concatBytes, latin1, latin1Bytes } from "../../../base/bytes.ts";
 import { type Event, EventType } from "../../../base/proto/generated/kv.ts";
 import { LeaseRevokeRequest, type RequestOp, TxnRequest } from "../../../base/proto/generated/rpc.ts";
 import type { Init } from "../../../base/proto/message-codec.ts";
+import type { LogRequest } from "../../../etcd/state/apply/raft-request.ts";
 import { RequestField } from "../../../etcd/state/apply/raft-request.ts";
 import type { Lessor } from "../../../etcd/state/lease/lessor.ts";
 import type { Store } from "../../../etcd/state/mvcc/store.ts";
-
-export interface LogRequest {
-  readonly field: RequestField;
-  readonly bytes: Uint8Array;
-}
 
 export interface RevisionLimits {
   /** A revision with more events than this is large, and its deletions are merged. */

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LateAttempts } from "../../../base/transfer-speed.ts";
+import { UNUSED_BUDGET } from "../../../recovery/rules/markers.ts";
 import {
   afterTransfer,
   catchUpCost,
@@ -8,7 +9,6 @@ import {
   HASH,
   repaid,
   SNAPSHOT,
-  UNUSED_BUDGET,
   waitMs,
   withSnapshotClosed,
 } from "./source-budget.ts";

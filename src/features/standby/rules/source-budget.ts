@@ -5,6 +5,7 @@
  *
  * The costs are those of stock etcd, as `bench/follow-costs.ts` measures them.
  */
+
 import {
   type LateAttempts,
   projectedMs,
@@ -12,21 +13,7 @@ import {
   type Transfer,
   transferTimeoutMs,
 } from "../../../base/transfer-speed.ts";
-
-export interface Budget {
-  /** The read debt, in reads of the whole database. A snapshot counts as one read. */
-  readonly reads: number;
-  /** The debt of time with a snapshot stream open. A running snapshot is charged in advance up to its deadline. */
-  readonly openMs: number;
-  /** The Unix time at which `reads` and `openMs` were computed. */
-  readonly atMs: number;
-  /** The deadline of the running snapshot as a Unix time, or 0 if there is none. */
-  readonly deadlineMs: number;
-  /** The factor by which a slow link or disk stretches the deadline of a snapshot; at least 1. */
-  readonly slowness: number;
-}
-
-export const UNUSED_BUDGET: Budget = { reads: 0, openMs: 0, atMs: 0, deadlineMs: 0, slowness: 1 };
+import type { Budget } from "../../../recovery/rules/markers.ts";
 
 /** A Unix time, and the size of the source's database at that time. */
 export interface Moment {

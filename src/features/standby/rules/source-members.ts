@@ -2,16 +2,9 @@
  * A standby's list of the members of its source cluster: which URLs to dial, and which members are known to be down
  * when URLs do not respond.
  */
-import { parseGoUrl } from "../../../base/go/go-url.ts";
 
-export interface SourceMember {
-  readonly id: bigint;
-  readonly isLearner: boolean;
-  /** The client URLs that the member advertises. They may be unreachable from the standby. */
-  readonly clientUrls: readonly string[];
-  /** The URLs at which this member has responded to the standby. No two members share a URL. */
-  readonly reachedUrls: readonly string[];
-}
+import { parseGoUrl } from "../../../base/go/go-url.ts";
+import type { SourceMember } from "../../../recovery/rules/markers.ts";
 
 /** The ID of the member that has responded at each URL. */
 export type Reached = ReadonlyMap<string, bigint>;

@@ -1,15 +1,16 @@
 /**
  * Computes the auth requests that make a standby's users and roles equal to those in a snapshot of its source cluster.
  */
+
 import { equalBytes, latin1, utf8Text } from "../../../base/bytes.ts";
 import { base64 } from "../../../base/proto/base64.ts";
 import { type Permission, PermissionType, type Role, type User } from "../../../base/proto/generated/auth.ts";
 import { AuthService } from "../../../base/proto/generated/rpc.ts";
 import type { Init, MessageCodec } from "../../../base/proto/message-codec.ts";
+import type { LogRequest } from "../../../etcd/state/apply/raft-request.ts";
 import { RequestField } from "../../../etcd/state/apply/raft-request.ts";
 import { loadAuthEnabled, loadAuthRevision, loadRoles, loadUsers } from "../../../etcd/state/auth/auth-records.ts";
 import type { BackendReader } from "../../../etcd/state/mvcc/backend.ts";
-import type { LogRequest } from "./revision-request.ts";
 
 export interface Accounts {
   readonly isEnabled: boolean;

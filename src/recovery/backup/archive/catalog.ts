@@ -7,6 +7,7 @@
  * process that uploads to the archive.
  */
 
+import { ROOT } from "../../../etcd/member/config/archive-url.ts";
 import { type Lineage, lineageOf } from "../lineage/lineage.ts";
 import { type Outline, readOutline } from "../lineage/outline.ts";
 import { prefetched } from "../store/object-store.ts";
@@ -20,7 +21,6 @@ import {
   type Point,
   parseHistoryId,
   pointOf,
-  ROOT,
   type SegmentName,
   shipperOf,
 } from "./object-names.ts";

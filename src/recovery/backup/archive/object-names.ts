@@ -7,11 +7,11 @@
  *   format-1/HISTORY/base/INDEX-TIME.expired               everything that sorts before this is expired
  *   format-1/HISTORY/log/A/B/INDEX-TIME-AFTER-START-REVISION-ANCHOR-WRITER-(r|p).seg
  */
+
 import type { Random } from "../../../base/io/random.ts";
+import { ROOT } from "../../../etcd/member/config/archive-url.ts";
 
 export const FORMAT = 1;
-export const ROOT = "format-1/";
-
 /**
  * The tolerated difference between clocks. A smaller backward step is smoothed over, so that recorded times do not
  * decrease.

@@ -1,8 +1,8 @@
 /**
  * Finds the heads of an archive's lineages (ADR 0055). A lineage is a chain of backup histories
- * (`recovery/backup/archive/catalog.ts`), each restored from the previous one. A "claim" states that one history supersedes
- * another, and lapses if that other history grows afterwards. Claims are recorded in the archive's "notes" (`note.ts`),
- * or else inferred. These functions are pure.
+ * (`recovery/backup/archive/catalog.ts`), each restored from the previous one. A "claim" states that one history
+ * supersedes another, and lapses if that other history grows afterwards. Claims are recorded in the archive's "notes"
+ * (`note.ts`), or else inferred. These functions are pure.
  *
  *   A ──restore──► B ──restore──► C           one head, C: its end is the newest state
  *   A ──restore──► B, and A continues         two heads: B's claim on A has lapsed

@@ -6,8 +6,10 @@
  *
  * A note's sequence number is higher than that of every note its author saw, so notes are ordered without a clock.
  */
+
 import type { Random } from "../../../base/io/random.ts";
-import { type Point, ROOT, randomHex } from "../archive/object-names.ts";
+import { ROOT } from "../../../etcd/member/config/archive-url.ts";
+import { type Point, randomHex } from "../archive/object-names.ts";
 
 /** States that the note's backup history supersedes `history`. The claim lapses if `history` grows afterwards. */
 export interface Claim {

@@ -2,6 +2,7 @@
  * Reads the outline of each backup history: its first state, its last state and its lineage notes. That takes a few
  * requests per history, regardless of its length.
  */
+import { ROOT } from "../../../etcd/member/config/archive-url.ts";
 import { type Archive, orObjectError } from "../archive/archive.ts";
 import { type Header, ObjectError, unseal } from "../archive/envelope.ts";
 import {
@@ -11,7 +12,6 @@ import {
   type Point,
   parseHistoryId,
   pointOf,
-  ROOT,
   type SegmentName,
 } from "../archive/object-names.ts";
 import { PARTIAL_SUFFIX } from "../store/object-store.ts";

@@ -1,11 +1,13 @@
 /**
  * Removes a whole backup history from an archive.
  *
- * An expiry marker (`recovery/backup/writer/retention.ts`) is written past the history's end first and removed last, so readers
- * never mistake an interrupted removal for damage. The marker has time 0, which distinguishes it from the markers that
- * retention writes.
+ * An expiry marker (`recovery/backup/writer/retention.ts`) is written past the history's end first and removed last, so
+ * readers never mistake an interrupted removal for damage. The marker has time 0, which distinguishes it from the
+ * markers that retention writes.
  */
+
 import { EMPTY_BYTES } from "../../../base/bytes.ts";
+import { ROOT } from "../../../etcd/member/config/archive-url.ts";
 import type { Archive } from "../archive/archive.ts";
 import type { Catalog } from "../archive/catalog.ts";
 import {
@@ -15,7 +17,6 @@ import {
   parseBaseKey,
   parseHistoryId,
   parseSegmentKey,
-  ROOT,
 } from "../archive/object-names.ts";
 import { noteFolder, parseNoteKey } from "../lineage/note.ts";
 import { PARTIAL_SUFFIX, prefetched, type StoredObject } from "../store/object-store.ts";

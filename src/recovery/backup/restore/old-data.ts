@@ -1,7 +1,8 @@
 /**
  * Reads and sets aside the old data that a restore finds in the member's directories. The
- * data is moved (`recovery/markers/set-aside.ts`), never deleted. A member that rejoins its cluster also sets its data aside,
- * and keeps only a limited number of those folders. Folders with the prefix `restore-` are exempt from that limit.
+ * data is moved (`recovery/markers/set-aside.ts`), never deleted. A member that rejoins its cluster also sets its data
+ * aside, and keeps only a limited number of those folders. Folders with the prefix `restore-` are exempt from that
+ * limit.
  *
  *   <data>/member        ->  <data>/set-aside/restore-N/member     a data directory that etcdutl can read
  *   <wal-dir>/*.wal      ->  <wal-dir>/set-aside/restore-N/
@@ -23,6 +24,8 @@ import { BoltUnsupportedError } from "../../../etcd/disk/bolt/errors.ts";
 import { OfflineBolt } from "../../../etcd/disk/bolt/offline.ts";
 import { databasePath, dataDir as layoutOf, RESTORE_MARK } from "../../../etcd/disk/data-dir.ts";
 import { storageFailure, type ToolEnvironment } from "../../../etcd/disk/tool-environment.ts";
+import type { LogPosition } from "../../../etcd/state/apply/log-outline.ts";
+import { RESTORE_TERM } from "../../../etcd/state/apply/log-outline.ts";
 import { changesIn } from "../../../etcd/state/membership/logged-roles.ts";
 import type { Member } from "../../../etcd/state/membership/member.ts";
 import { Bucket } from "../../../etcd/state/mvcc/backend.ts";
@@ -32,8 +35,6 @@ import { readMarker } from "../../markers/marker-file.ts";
 import { moveAside } from "../../markers/set-aside.ts";
 import { LogRuns } from "../../offline/salvage/log-runs.ts";
 import { SegmentFiles } from "../../offline/salvage/stored-entries.ts";
-import type { LogPosition } from "../../rules/facts.ts";
-import { RESTORE_TERM } from "../../rules/findings.ts";
 import { FORMER_ROOT_FILES } from "../../rules/former-markers.ts";
 import { RESTORE_FOLDER, SET_ASIDE_FOLDER } from "../../rules/markers.ts";
 import { lastUnshippedWrite } from "../../rules/unshipped-writes.ts";

@@ -4,9 +4,11 @@
  * command's backup history, another history of the same cluster is used. The caller must compare the restored state
  * with the command's --expect-state, which is the only proof that both hold the same data.
  */
+
 import { ToolError } from "../../../base/errors/tool-error.ts";
+import { ROOT } from "../../../etcd/member/config/archive-url.ts";
 import type { Archive } from "../archive/archive.ts";
-import { parseHistoryId, ROOT } from "../archive/object-names.ts";
+import { parseHistoryId } from "../archive/object-names.ts";
 import { isMissingLocation } from "../open-archive.ts";
 import { listAndPlan, type RestorePlan, type RestoreTarget } from "./restore-plan.ts";
 

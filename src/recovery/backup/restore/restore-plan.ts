@@ -2,8 +2,8 @@
  * Plans a restore. It resolves the target to a backup history, a point in that history and the bases to replay from, or
  * explains why the target cannot be restored.
  *
- * `recovery/backup/archive/catalog.ts` defines backup histories, bases and segments. The "goal" is the target's time, revision
- * or index, and a "location" is a point in a history that matches it (`locate.ts`).
+ * `recovery/backup/archive/catalog.ts` defines backup histories, bases and segments. The "goal" is the target's time,
+ * revision or index, and a "location" is a point in a history that matches it (`locate.ts`).
  */
 
 import { ToolError } from "../../../base/errors/tool-error.ts";

@@ -2,12 +2,13 @@
  * The operations for writing to a backup archive. Arguments and results are plain data, so that a member can run them
  * in a worker thread (`worker-writer.ts`), off its event loop.
  *
- * `recovery/backup/archive/catalog.ts` defines backup histories, bases and segments. The "recipients" are the public keys that
- * objects are encrypted to.
+ * `recovery/backup/archive/catalog.ts` defines backup histories, bases and segments. The "recipients" are the public
+ * keys that objects are encrypted to.
  */
 
 import { assert } from "../../../base/assert.ts";
 import { ToolError } from "../../../base/errors/tool-error.ts";
+import { ROOT } from "../../../etcd/member/config/archive-url.ts";
 import type { KeyValueHash } from "../../../etcd/state/mvcc/hash.ts";
 import { SERVER_VERSION_TEXT } from "../../../etcd/state/version/server-version.ts";
 import { Archive, orObjectError, type StoredSegment, VanishedError } from "../archive/archive.ts";
@@ -28,7 +29,6 @@ import {
   type HistoryKind,
   type Position,
   parseHistoryId,
-  ROOT,
   type SegmentName,
   segmentKey,
   shipperOf,

@@ -2,8 +2,8 @@
  * Reads everything that is intact in a damaged WAL, as runs of consecutive entries. A run ends at damage, at a missing
  * segment, or where a snapshot from the leader replaced the Raft log.
  *
- * Each record stores the running CRC (`etcd/disk/wal/format/record.ts`). After damage, the next well-formed record cannot be
- * verified and is skipped, but its CRC is used to verify the records after it.
+ * Each record stores the running CRC (`etcd/disk/wal/format/record.ts`). After damage, the next well-formed record
+ * cannot be verified and is skipped, but its CRC is used to verify the records after it.
  */
 
 import type { File } from "../../../base/io/file-system.ts";

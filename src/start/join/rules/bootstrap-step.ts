@@ -7,17 +7,13 @@
  * the cluster. The others start when they see that cluster's ID. A member that is wiped later has lost the proposal,
  * and so cannot reuse its member ID.
  */
+
 import type { Position } from "../../../etcd/raft/doubt.ts";
+import type { BootstrapProposal } from "../../../recovery/rules/markers.ts";
 import type { ClusterSighting } from "./cluster-recognition.ts";
 
 /** The prefix of `EmptyStatus.configuration` for a member that was restored and is waiting for the other members. */
 export const RESTORED_PREFIX = "restored ";
-
-export interface BootstrapProposal {
-  readonly token: string;
-  /** The point in the backup archive that all members restore. Empty if the cluster starts without data. */
-  readonly restorePoint: string;
-}
 
 /** The status that a member without data serves on its peer URLs. */
 export interface EmptyStatus {

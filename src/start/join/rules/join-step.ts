@@ -5,8 +5,9 @@
  * Invariants: the ID of a member that has run is never reused, because that member's votes are lost. The only member
  * that is ever removed is the joiner's predecessor: the entry with the same name and peer URLs.
  */
+
 import { idHex } from "../../../base/bytes.ts";
-import { isStarted, type Member, sortedTexts } from "../../../etcd/state/membership/member.ts";
+import { hasSameUrls, isStarted, type Member } from "../../../etcd/state/membership/member.ts";
 
 export interface Joiner {
   readonly name: string;
@@ -71,8 +72,4 @@ function stepWithEntry(joiner: Joiner, own: Member): JoinStep {
 function conflicts(joiner: Joiner, member: Member): boolean {
   if (hasSameUrls(joiner, member)) return isStarted(member) && member.name !== joiner.name;
   return member.name === joiner.name || member.peerURLs.some((url) => joiner.peerUrls.includes(url));
-}
-
-export function hasSameUrls({ peerUrls }: Pick<Joiner, "peerUrls">, member: Member): boolean {
-  return sortedTexts(peerUrls).join() === sortedTexts(member.peerURLs).join();
 }

@@ -2,11 +2,12 @@
  * Decides when a member may safely discard its data and rejoin, and whether its flags would make it rejoin its cluster
  * after losing that data.
  */
+
 import { idHex } from "../../../base/bytes.ts";
-import { isStarted, type Member } from "../../../etcd/state/membership/member.ts";
+import { hasSameUrls, isStarted, type Member } from "../../../etcd/state/membership/member.ts";
 import { quorumOf } from "../../../etcd/state/membership/reconfig-check.ts";
 import type { PeerState } from "./bootstrap-step.ts";
-import { hasSameUrls, type Joiner } from "./join-step.ts";
+import type { Joiner } from "./join-step.ts";
 
 type Place = Pick<Joiner, "name" | "peerUrls">;
 

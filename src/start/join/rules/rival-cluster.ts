@@ -4,9 +4,9 @@
  */
 
 import type { Member } from "../../../etcd/state/membership/member.ts";
+import { hasSameUrls } from "../../../etcd/state/membership/member.ts";
 import type { PeerState } from "./bootstrap-step.ts";
 import { type ClusterSighting, isNewToken } from "./cluster-recognition.ts";
-import { hasSameUrls } from "./join-step.ts";
 import { isRestoredPeer } from "./restored-step.ts";
 
 /** The response from each peer URL, keyed by URL. */

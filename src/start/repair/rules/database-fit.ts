@@ -3,12 +3,13 @@
  * votes and the entries that it acknowledged. So the replacement must be the result of applying a prefix of the same
  * Raft log, and the WAL must continue from there.
  */
+
 import type { ConfState } from "../../../base/proto/generated/raft.ts";
-import { isNormalEntry, type LogOutline, loggedTerm } from "../../../etcd/state/apply/log-outline.ts";
+import type { LogPosition } from "../../../etcd/state/apply/log-outline.ts";
+import { isNormalEntry, type LogOutline, loggedTerm, RESTORE_TERM } from "../../../etcd/state/apply/log-outline.ts";
 import { rolesAfter, rolesOf } from "../../../etcd/state/membership/logged-roles.ts";
 import { isStarted, type Member } from "../../../etcd/state/membership/member.ts";
-import type { DatabaseContents, LogPosition } from "../../../recovery/rules/facts.ts";
-import { RESTORE_TERM } from "../../../recovery/rules/findings.ts";
+import type { DatabaseContents } from "../../../recovery/rules/facts.ts";
 import type { DatabaseSource } from "../../../recovery/rules/repair-plan.ts";
 
 /** The contents of a member's WAL, starting at one of its snapshot records. */

@@ -1,5 +1,5 @@
 /** Options that keep one resource or tenant from filling the database. */
-import { parsePrefixLimits } from "../../../../features/quota/rules/prefix-quota.ts";
+import { parsePrefixLimits } from "../prefix-limits.ts";
 
 /** What `--quota-backend-bytes=0` stands for. */
 const DEFAULT_QUOTA_BYTES = 2 * 1024 ** 3;
