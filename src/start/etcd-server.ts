@@ -128,7 +128,7 @@ async function launchMember(plan: LaunchPlan, platform: Platform, parts: StartPa
     { cpuWait: cpuWaitReader(), ...platform, clock: turns.clock },
     { network: plan.network(peers.network), stored, tracer: tracing?.tracer, onEnd },
   );
-  running.member.upkeep.add(peerPortWarning(running.member));
+  running.member.features.add(peerPortWarning(running.member));
   const network = peers.attach(running);
   const transports = createTransports(running, network, parts.tickets, {
     connectionsMax,

@@ -5,6 +5,7 @@
  */
 
 import { ACTIVITY_PATH } from "../base/member-activity.ts";
+import type { MetricFamilies } from "../base/metric-families.ts";
 import { parseBigJson } from "../base/text/big-json.ts";
 import { refuseGateway, refuseV2Api, refuseV3Alpha } from "../etcd/api/http/absent-apis.ts";
 import { AccessControl } from "../etcd/api/http/access-control.ts";
@@ -58,12 +59,17 @@ export function httpSurface(
   const { clock, config, logger } = member;
   const health = new HealthPages(logger);
   const scrapes = newScrapeCounters();
-  const families = memberMetricFamilies(running, {
+  // Built at the first scrape, when the start has added all its jobs.
+  let families: MetricFamilies | undefined;
+  let portFamilies: MetricFamilies | undefined;
+  const sources = {
     transport: platform.metrics,
     health: health.counters,
     scrapes,
     peers: platform.peers,
-  });
+  };
+  const clientPage = (): MetricFamilies => (families ??= memberMetricFamilies(running, sources));
+  const metricsPage = (): MetricFamilies => (portFamilies ??= metricsPortFamilies(clientPage(), running));
   const source = healthSource(member);
   const client = new HttpRouter();
   const metrics = new HttpRouter();
@@ -71,8 +77,8 @@ export function httpSurface(
   // The metrics port opens before the client port, so its health check must also consider whether clients are served
   // yet.
   health.install(metrics, { ...source, servesClients: platform.servesClients });
-  client.on("/metrics", metricsHandler(families, scrapes, clock));
-  metrics.on("/metrics", metricsHandler(metricsPortFamilies(families, running), scrapes, clock));
+  client.on("/metrics", metricsHandler({ text: () => clientPage().text() }, scrapes, clock));
+  metrics.on("/metrics", metricsHandler({ text: () => metricsPage().text() }, scrapes, clock));
   client.on(ACTIVITY_PATH, platform.activity);
   client.on("/version", (exchange) => serveVersion(exchange, member.state.versions()));
   refuseV2Api(client, logger);

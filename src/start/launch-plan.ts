@@ -201,14 +201,14 @@ function createAttach({ round, backupLead, identity }: Inquiry, outcome: Outcome
     member.follower = follower;
     const isAlone = member.state.cluster.members().length === 1;
     const newcomer = isAlone && outcome.newcomer?.formerVoters.length === 0 ? undefined : outcome.newcomer;
-    if (!config.forceNewCluster) member.upkeep.add(doubtJob(environment, member, { ...doubts, newcomer }));
-    member.upkeep.add(absenceWatch(environment, member, absences));
+    if (!config.forceNewCluster) member.features.add(doubtJob(environment, member, { ...doubts, newcomer }));
+    member.features.add(absenceWatch(environment, member, absences));
     // The decision has taken the damage into account. The WAL mark and the record are written again.
     for (const path of faultyMarkerPaths) logger.warn("a marker file is damaged; check the disk", { path });
     if (isFaulty(markers.repairs)) await removeMarker(environment, "repairs").catch(ignoreFileError);
     const forced = hasForceFlag ? member.memberId : undefined;
     await updateRecord(environment, { newcomer, forced }).catch(ignoreFileError);
-    member.upkeep.add(follower, rejoinCheck(member, config, searchesForCluster(config) ? admin : undefined));
+    member.features.add(follower, rejoinCheck(member, config, searchesForCluster(config) ? admin : undefined));
     // Members that are forced at the same time have not seen each other so far. Once they run, their peer ports
     // respond.
     const requireNoSplit = async (): Promise<void> => {
@@ -219,13 +219,13 @@ function createAttach({ round, backupLead, identity }: Inquiry, outcome: Outcome
     for (const action of actions) member.metrics.maintenance.count(action);
     // A learner would reject client requests, so the member is ready only after its promotion to voter.
     const promotion = new SelfPromotion(environment, member, () => corruption.compareWithVoters());
-    member.upkeep.add(promotion, mayReplace(config) ? successorWatch(environment, member) : undefined);
+    member.features.add(promotion, mayReplace(config) ? successorWatch(environment, member) : undefined);
     // Read the rejoin marker again: the search for the cluster may have written it after the survey.
     const { value: record } = await readMarker(environment, "rejoin");
-    if (record?.clusterId === member.clusterId) member.upkeep.add(formerAlarmsJob(environment, member, record));
+    if (record?.clusterId === member.clusterId) member.features.add(formerAlarmsJob(environment, member, record));
     else if (record !== undefined) await removeMarker(environment, "rejoin");
     const isPod = config.joinIncarnation !== "";
-    if (isPod) member.upkeep.add(await incarnationJob(environment, member, actions.length > 0));
+    if (isPod) member.features.add(await incarnationJob(environment, member, actions.length > 0));
     const ready =
       isPod && actions.length === 0
         ? promotion.voting.then(() => requireNoRival(environment, member))

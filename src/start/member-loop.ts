@@ -187,7 +187,7 @@ export class MemberLoop implements EtcdServer {
     });
     member.damage.repairs = repairs;
     member.mayRestart = mayRestart && !config.forceNewCluster;
-    member.upkeep.add(repairsItself ? job : undefined);
+    member.features.add(repairsItself ? job : undefined);
     // A starting member may wait for a quorum indefinitely, so `close()` must be able to stop it.
     const abort = (): void => member.end(closing.signal.reason as Error);
     closing.signal.addEventListener("abort", abort);

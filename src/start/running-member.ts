@@ -29,9 +29,6 @@ import { type MemberNetwork, NO_NETWORK } from "../etcd/member/member-parts.ts";
 import { MemberMetrics } from "../etcd/member/metrics/member-metrics.ts";
 import { DataDirWatch } from "../etcd/member/upkeep/data-dir-watch.ts";
 import { checkV2Keys } from "../etcd/member/v2-check.ts";
-import { AuditLog } from "../features/audit/audit-log.ts";
-import type { ContinuousBackup } from "../features/backup/continuous-backup.ts";
-import { type PreparedBackup, prepareBackup } from "../features/backup/prepare-backup.ts";
 import { clientSheddingJob } from "../features/health/client-shedding.ts";
 import { StateProof } from "../features/integrity/state-proof.ts";
 import { maintenanceJobs } from "../features/quota/auto-maintenance.ts";
@@ -41,6 +38,8 @@ import { resourceMetricsMethod } from "../features/quota/resource-families.ts";
 import { followMethods } from "../features/standby/follow-service.ts";
 import type { WithSecondOpinionPolicy } from "../wire/tls/second-opinion-policy.ts";
 import type { Tracer } from "../wire/tracing/tracer.ts";
+import type { FeatureParts } from "./features.ts";
+import { FEATURES } from "./features.ts";
 import { Absences } from "./rules/absence.ts";
 import { WalMarkKeeper } from "./wal-mark-keeper.ts";
 
@@ -52,8 +51,6 @@ export interface RunningMember extends ServingMember, WithSecondOpinionPolicy {
   readonly absences: Absences;
   readonly proof: StateProof;
   readonly passwords: PasswordHasher;
-  readonly audit: AuditLog | undefined;
-  readonly backup: ContinuousBackup | undefined;
   stop(): Promise<void>;
 }
 
@@ -109,22 +106,13 @@ export async function runMember(
     throw error;
   });
   const unpin = earlyUnpin ?? pin();
-  let backup: PreparedBackup | undefined;
-  let audit: AuditLog | undefined;
   try {
     if (options.stored !== undefined) await checkV2Keys(environment, database.backend, options.stored.log);
-    if (config.auditLogPath !== "") {
-      audit = new AuditLog(config, machine);
-      await audit.open();
-    }
-    if (config.backupUrl !== "") backup = await prepareBackup(config, machine.fileSystem);
     const keeper = tokenKeeper(tokens, passwords);
     member = new Member({ ...environment, raft, dataDirWatch, tokens: keeper, network, tracer, onEnd }, database);
-    member.upkeep.add(...memberJobs(member, { ...environment, dataDirWatch }));
+    member.features.add(...memberJobs(member, { ...environment, dataDirWatch }));
   } catch (error) {
     tokens.disable();
-    await audit?.close();
-    await backup?.close();
     await closeAfterFailure(raft.wal);
     await closeAfterFailure(database.backend);
     unpin?.();
@@ -132,23 +120,34 @@ export async function runMember(
   }
   const services = servicesOf(member, { passwords, tokens, requests: network.requests });
   const { corruption, endStreams, gate } = services;
+  const stop = async (): Promise<void> => {
+    gate.stop();
+    endStreams();
+    await member.stop();
+  };
+  const parts: FeatureParts = { ...environment, machine, services, requests: network.requests };
+  try {
+    for (const create of FEATURES) member.features.add(await create(member, parts));
+  } catch (error) {
+    await closeAfterFailure({ close: stop });
+    unpin?.();
+    throw error;
+  }
   const firstMark = { memberId: raft.memberId, heldIndex: 0, receivedIndex: 0, doubtIndex: 0 };
   const walMark = new WalMarkKeeper({ ...machine, dirs }, member, options.stored ?? { mark: firstMark });
   const proof = new StateProof(member, { requests: network.requests, corruption, suspicion: options.stored?.proof });
-  member.upkeep.add(corruption, walMark, proof, clientSheddingJob(member, services.shedder));
+  member.features.add(corruption, walMark, proof, clientSheddingJob(member, services.shedder));
   if (config.autoMaintenance) {
     const alarm = new QuotaAlarm(member, environment);
     await alarm.load();
     member.quotaAlarm = alarm;
     const blameFile = new BlameFile(environment);
     await blameFile.load();
-    member.upkeep.add(...maintenanceJobs(member, { ...environment, alarm, blameFile, requests: network.requests }));
+    member.features.add(...maintenanceJobs(member, { ...environment, alarm, blameFile, requests: network.requests }));
   }
   const running: RunningMember = {
     ...services,
-    methods: audit?.observe(services.methods) ?? services.methods,
-    audit,
-    backup: backup?.attach(member),
+    methods: member.features.methods(services.methods),
     member,
     isRestarted,
     walMark,
@@ -156,17 +155,10 @@ export async function runMember(
     proof,
     passwords,
     secondOpinions: machine.secondOpinions,
-    stop: async () => {
-      gate.stop();
-      endStreams();
-      try {
-        await member.stop();
-        await walMark.recordStop();
-      } finally {
-        unpin?.();
-        if (audit !== undefined) await audit.close();
-      }
-    },
+    stop: () =>
+      stop()
+        .then(() => walMark.recordStop())
+        .finally(unpin),
   };
   // This must come last: a peer can respond in the next turn, and the caller must have the member by then. A start with
   // --force-new-cluster dials no peers, because a clone would take over the Raft streams of the member that it was

@@ -111,7 +111,7 @@ export class LineageWorld {
       const writer = new StoreWriter(store);
       Object.assign(writer, this.#defeats.writer?.(new StoreWriter(store)));
       const backup = new ContinuousBackup(member, node.disk, { writer, tuning: TUNING });
-      member.upkeep.add(backup);
+      member.features.add(backup);
       this.#running = { node, backup };
     };
     // A forced start imports a module, which takes real time.

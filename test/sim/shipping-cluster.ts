@@ -94,7 +94,7 @@ export class ShippingCluster {
       return beginBase(history, base);
     };
     const backup = new ContinuousBackup(member, node.disk, { writer, tuning });
-    member.upkeep.add(backup);
+    member.features.add(backup);
     this.#backups.set(node, backup);
     const notify = member.hub.notify.bind(member.hub);
     member.hub.notify = (events, revision) => {

@@ -2,16 +2,10 @@
  * The interface through which the rest of a member sees its `Follower`, which keeps a read-only copy of another cluster
  * (--follow).
  */
+
 import type { EtcdError } from "../../base/errors/etcd-error.ts";
 import type { FollowStatus } from "../../base/proto/follow-methods.ts";
-
-/** Decides whether the copy's password hashes, which may be outdated, are still those of the source cluster. */
-export interface PasswordAuthority {
-  /** False if the user's password may have changed. Its tokens are then refused until {@link confirm} succeeds. */
-  stands(username: string): boolean;
-  /** Whether a password that matches the copy's hash is still the user's. Rejects with an EtcdError if that is open. */
-  confirm(username: string, password: string): Promise<boolean>;
-}
+import type { PasswordAuthority } from "./roles.ts";
 
 export interface Following {
   readonly passwords: PasswordAuthority;

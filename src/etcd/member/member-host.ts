@@ -17,6 +17,7 @@ import type { ResponseHeaderEncoder } from "../state/kv/response-header.ts";
 import type { LeaseClock } from "../state/lease/lease-clock.ts";
 import type { WatchHub } from "../state/watch/watch-hub.ts";
 import type { MemberConfig } from "./config/member-config.ts";
+import type { Features } from "./features.ts";
 import type { Following } from "./following.ts";
 import type { MemberDamage } from "./member-damage.ts";
 import type { MemberState } from "./member-state.ts";
@@ -40,6 +41,9 @@ export interface MemberHost {
   readonly clock: Clock;
   /** Converts a time of `clock` to the time that the lessor uses for lease expiry. */
   readonly leaseClock: LeaseClock;
+
+  /** Everything that etcd does not have, and the background jobs. */
+  readonly features: Features;
 
   // --- Logging, metrics and tracing ---
 

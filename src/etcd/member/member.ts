@@ -28,6 +28,7 @@ import { type ApplyPipeline, createApplyPipeline } from "./apply/apply-pipeline.
 import { StoreEvents } from "./apply/store-events.ts";
 import type { BootstrappedRaft } from "./bootstrap/bootstrap.ts";
 import type { MemberConfig } from "./config/member-config.ts";
+import { Features } from "./features.ts";
 import type { Following } from "./following.ts";
 import { MemberDamage } from "./member-damage.ts";
 import type { MemberHost } from "./member-host.ts";
@@ -49,7 +50,6 @@ import type { SnapshotFiles } from "./snapshot/snapshot-files.ts";
 import { SnapshotRestart } from "./snapshot/snapshot-restart.ts";
 import { CompactionRunner } from "./upkeep/compaction-runner.ts";
 import { Defragmentation } from "./upkeep/defragmentation.ts";
-import { Upkeep } from "./upkeep/upkeep.ts";
 import type { VersionKeeper } from "./upkeep/version-keeper.ts";
 
 export class Member implements MemberHost {
@@ -79,16 +79,11 @@ export class Member implements MemberHost {
   readonly health: HealthMonitor;
   readonly sickMembers: SickMembers;
   readonly versions: VersionKeeper;
-  readonly upkeep: Upkeep;
+  readonly features: Features;
   readonly peers: PeerTransport;
   readonly onLeaderChange: TransientSet<() => void>;
   readonly onApplied: Set<(index: number) => void>;
   readonly onAuthChange: Set<() => void>;
-  /**
-   * Called after each batch of entries is applied. After a restart, that includes entries that the database already
-   * had.
-   */
-  onEntriesApplied: ((entries: readonly Entry[]) => void) | undefined;
   /** True once the cluster has removed this member. Peers may report the removal before it is in this member's log. */
   isRemoved: boolean;
   /**
@@ -137,6 +132,7 @@ export class Member implements MemberHost {
     this.leaseClock = new LeaseClock();
     this.random = random;
     this.logger = logger;
+    this.features = new Features(logger);
     this.metrics = parts.metrics;
     this.tracer = parts.tracer;
     const roundTripMs = (): number => this.peers.roundTripMsMax?.() ?? 0;
@@ -146,7 +142,6 @@ export class Member implements MemberHost {
     this.onLeaderChange = new TransientSet();
     this.onApplied = new Set();
     this.onAuthChange = new Set();
-    this.onEntriesApplied = undefined;
     this.damage = new MemberDamage(this);
     this.health = new HealthMonitor(this);
     this.voterDisks = new VoterDisks(this);
@@ -204,7 +199,6 @@ export class Member implements MemberHost {
     this.versions = this.#apply.versions;
 
     this.defragmentation = new Defragmentation(this);
-    this.upkeep = new Upkeep(logger);
     this.peers = network.connect(this);
   }
 
@@ -316,7 +310,7 @@ export class Member implements MemberHost {
 
   #applyEntries(entries: readonly Entry[], done: () => void): void {
     this.#apply.loop.apply(entries, () => {
-      this.onEntriesApplied?.(entries);
+      this.features.onEntries(entries);
       done();
       this.#apply.snapshots.snapshotIfNeeded(entries);
     });
@@ -329,7 +323,7 @@ export class Member implements MemberHost {
     this.versions.logStart();
     const { resumedCompaction } = this.#state;
     if (resumedCompaction !== undefined) this.#apply.effects.compactionAccepted(resumedCompaction);
-    this.upkeep.start();
+    this.features.start();
     this.raft.start();
     // With --follow, publish only once the source cluster is copied. Clients, the backup and maintenance all wait for
     // the publication, and must not see the member without its data.
@@ -356,7 +350,7 @@ export class Member implements MemberHost {
   async stop(): Promise<void> {
     if (this.#stopping) return;
     this.#stopping = true;
-    const jobsStopped = this.upkeep.stop();
+    const jobsStopped = this.features.stop();
     this.raft.stop();
     this.#apply.loop.stop();
     this.raft.refuseRequests();
@@ -371,7 +365,7 @@ export class Member implements MemberHost {
     await this.compactions.stop();
     await this.#apply.snapshots.idle;
     await jobsStopped;
-    await runAllSteps([() => this.raft.close(), () => this.#closeDatabase()]);
+    await runAllSteps([() => this.raft.close(), () => this.#closeDatabase(), () => this.features.close()]);
   }
 
   async #closeDatabase(): Promise<void> {

@@ -1,21 +1,20 @@
 /** The metrics of continuous backup. They have samples only on members that have or had --backup-url. */
 import type { MetricFamilies } from "../../base/metric-families.ts";
-import type { MemberMetrics } from "../../etcd/member/metrics/member-metrics.ts";
 import type { ContinuousBackup } from "./continuous-backup.ts";
 
 export function backupFamilies(
   families: MetricFamilies,
   backup: ContinuousBackup | undefined,
-  metrics: Pick<MemberMetrics, "hasBackupEnded">,
+  hasEnded: () => boolean,
 ): void {
   families.gauge("etcd_ts_backup_ended", "1 if this member has backed up before, but now has no --backup-url.", () =>
-    backup === undefined && !metrics.hasBackupEnded ? [] : Number(metrics.hasBackupEnded),
+    backup === undefined && !hasEnded() ? [] : Number(hasEnded()),
   );
   families.gauge(
     "etcd_ts_backup_restorable_timestamp_seconds",
     "The newest moment that the backup can restore, as this member last saw it; 0 if it has seen none.",
     // An ended backup reports 0, so that an alert on the backup's age fires.
-    () => (backup !== undefined ? backup.restorableMs / 1000 : metrics.hasBackupEnded ? 0 : []),
+    () => (backup !== undefined ? backup.restorableMs / 1000 : hasEnded() ? 0 : []),
   );
   families.gauge("etcd_ts_backup_is_shipping", "Whether this member ships the backup (1) or stands by (0).", () =>
     backup === undefined ? [] : Number(backup.isShipping),

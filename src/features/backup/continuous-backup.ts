@@ -9,7 +9,8 @@
 import type { Timer } from "../../base/io/clock.ts";
 import type { FileSystem } from "../../base/io/file-system.ts";
 import { Pauses } from "../../base/io/pauses.ts";
-import type { Job } from "../../etcd/member/upkeep/job.ts";
+import type { Feature } from "../../etcd/member/feature.ts";
+import type { Entry } from "../../etcd/raft/types.ts";
 import { isStepBack, memberOfWriter, newWriterId } from "../../recovery/backup/archive/object-names.ts";
 import type { ArchiveWriter } from "../../recovery/backup/writer/archive-writer.ts";
 import { type BackupHost, type BackupParts, FailureLog } from "./backup-parts.ts";
@@ -44,7 +45,7 @@ export interface BackupSetup {
   readonly tuning?: Partial<BackupTuning>;
 }
 
-export class ContinuousBackup implements Job {
+export class ContinuousBackup implements Feature {
   readonly #parts: BackupParts;
   readonly #tracker: HistoryTracker;
   readonly #bases: BaseKeeper;
@@ -149,6 +150,10 @@ export class ContinuousBackup implements Job {
   }
 
   /** Uploads the last entries and closes the archive. Gives up if the backup store is too slow. */
+  onEntries(entries: readonly Entry[]): void {
+    this.#parts.log.onEntries(entries);
+  }
+
   async stop(): Promise<void> {
     const { member, tuning, writer } = this.#parts;
     this.#timer?.cancel();

@@ -11,11 +11,11 @@ import type { Member } from "../../etcd/member/member.ts";
 import type { Job } from "../../etcd/member/upkeep/job.ts";
 import { loadOrigin, saveOrigin } from "../../recovery/backup/lineage/origin.ts";
 
-type Host = Pick<Member, "config" | "logger" | "memberId" | "metrics" | "state">;
+type Host = Pick<Member, "config" | "logger" | "memberId" | "state">;
 
-export function endedBackupJob(member: Host, fileSystem: FileSystem): Job | undefined {
-  const { config, logger, metrics } = member;
-  if (config.backupUrl !== "") return undefined;
+export function endedBackupJob(member: Host, fileSystem: FileSystem): Job & { readonly hasEnded: () => boolean } {
+  const { config, logger } = member;
+  let hasEnded = false;
   // Decide now, because the member is about to publish its new name.
   const isIntended = config.backupEnded || isClone(member);
   const check = async (): Promise<void> => {
@@ -28,7 +28,7 @@ export function endedBackupJob(member: Host, fileSystem: FileSystem): Job | unde
       logger.info("recorded that this member no longer backs up", { history });
       return;
     }
-    metrics.hasBackupEnded = true;
+    hasEnded = true;
     logger.error("this member has backed up before, but now has no --backup-url: its writes are not backed up", {
       history,
       remedy: "put the backup settings back, or start once with --backup-ended",
@@ -36,6 +36,7 @@ export function endedBackupJob(member: Host, fileSystem: FileSystem): Job | unde
   };
   let checked: Promise<void> | undefined;
   return {
+    hasEnded: () => hasEnded,
     start() {
       checked = check().catch((error: unknown) => {
         logger.warn("failed to check whether this member has backed up before", { error: reasonOf(error) });

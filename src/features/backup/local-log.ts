@@ -37,7 +37,6 @@ export type LocalLogHost = Pick<
   | "isPublished"
   | "logger"
   | "onApplied"
-  | "onEntriesApplied"
   | "onLeaderChange"
   | "state"
 >;
@@ -63,7 +62,6 @@ export class LocalLog {
     this.#tuning = tuning;
     this.#queue = new EntryQueue(tuning.queueBytes);
     this.#noteDatabase();
-    member.onEntriesApplied = (entries) => this.#applied(entries);
     member.onApplied.add(() => this.#noteDatabase());
     member.onLeaderChange.add(() => {
       this.#leaderChangeMs = member.clock.now();
@@ -94,7 +92,7 @@ export class LocalLog {
     this.#mark(loadConsistentIndex(state.backend).index, true);
   }
 
-  #applied(entries: readonly Entry[]): void {
+  onEntries(entries: readonly Entry[]): void {
     for (const entry of entries) this.#queue.add(entry);
     const { index } = entries.at(-1)!;
     if (index <= this.lastIndex) return;

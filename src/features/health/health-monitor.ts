@@ -9,9 +9,9 @@ import { requestTimeoutMs } from "../../etcd/member/config/member-config.ts";
 import type { MemberHost } from "../../etcd/member/member-host.ts";
 import type { Job } from "../../etcd/member/upkeep/job.ts";
 import { NONE } from "../../etcd/raft/types.ts";
+import type { DiskState } from "../../etcd/state/corruption/disk-state.ts";
 import { AckMeter } from "./rules/ack-meter.ts";
 import {
-  type DiskState,
   decodeReport,
   encodeReport,
   type HealthReport,

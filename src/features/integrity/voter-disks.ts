@@ -5,7 +5,7 @@
 
 import type { MemberHost } from "../../etcd/member/member-host.ts";
 import type { Job } from "../../etcd/member/upkeep/job.ts";
-import type { DiskState } from "../health/rules/health-report.ts";
+import type { DiskState } from "../../etcd/state/corruption/disk-state.ts";
 
 /** A voter that has been connected for this many sample periods without a report will send none. */
 const REPORT_PERIODS = 5;

@@ -6,11 +6,12 @@
  * accepted the password too. Only a password that matches the copy's hash is sent there, once for each auth revision,
  * so wrong guesses put no load on the source.
  */
+
 import { latin1 } from "../../base/bytes.ts";
 import { textError } from "../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
-import type { PasswordAuthority } from "../../etcd/member/following.ts";
 import type { Member } from "../../etcd/member/member.ts";
+import type { PasswordAuthority } from "../../etcd/member/roles.ts";
 import type { CopyState } from "./copy-state.ts";
 import { type CallParts, SourceCalls } from "./source-calls.ts";
 

@@ -101,7 +101,7 @@ export class FollowWorld implements LinkWorld {
       const isCopy = (): boolean => member.follower !== undefined && member.follower.status().problem !== PROMOTING;
       this.#record(member, this.#served.get(member.clusterId)!, isCopy);
       const writer = new StoreWriter(new MemoryStore(this.objects, () => sleep(member.clock, 5)));
-      if (options.ships) member.upkeep.add(new ContinuousBackup(member, this.follower.disk, { writer }));
+      if (options.ships) member.features.add(new ContinuousBackup(member, this.follower.disk, { writer }));
     };
   }
 

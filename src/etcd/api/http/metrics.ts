@@ -37,7 +37,11 @@ interface Page {
  * Returns the /metrics handler. Rendering takes milliseconds, so all requests that arrive before it starts share one
  * result. No client gets values older than its request.
  */
-export function metricsHandler(families: MetricFamilies, counters: ScrapeCounters, clock: Clock): HttpHandler {
+export function metricsHandler(
+  families: Pick<MetricFamilies, "text">,
+  counters: ScrapeCounters,
+  clock: Clock,
+): HttpHandler {
   let awaited: Promise<Page> | undefined;
   const nextPage = (): Promise<Page> => {
     // Wait only one turn. After that, node:http would close the connection of a half-closed client.

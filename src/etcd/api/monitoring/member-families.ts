@@ -6,9 +6,6 @@
 import { idHex } from "../../../base/bytes.ts";
 import type { CatchUp } from "../../../base/catch-up.ts";
 import { MetricFamilies, type Sample } from "../../../base/metric-families.ts";
-import type { AuditLog } from "../../../features/audit/audit-log.ts";
-import { backupFamilies } from "../../../features/backup/backup-families.ts";
-import type { ContinuousBackup } from "../../../features/backup/continuous-backup.ts";
 import { resourceFamilies } from "../../../features/quota/resource-families.ts";
 import { followFamilies } from "../../../features/standby/follow-families.ts";
 import { recentRepairs } from "../../../recovery/rules/repair-plan.ts";
@@ -36,10 +33,7 @@ export interface MetricSources {
   readonly peers: PeerMetrics;
 }
 
-interface MonitoredMember extends ServingMember, WithSecondOpinionPolicy {
-  readonly audit: AuditLog | undefined;
-  readonly backup: ContinuousBackup | undefined;
-}
+type MonitoredMember = ServingMember & WithSecondOpinionPolicy;
 
 export function memberMetricFamilies(running: MonitoredMember, sources: MetricSources): MetricFamilies {
   const families = new MetricFamilies();
@@ -57,8 +51,6 @@ export function memberMetricFamilies(running: MonitoredMember, sources: MetricSo
   adviceFamilies(families, running.member.metrics.maintenance, running.member.config.configFile);
   damageFamilies(families, running.member);
   resourceFamilies(families, running.member, clientUrlsOf(running.member.config));
-  auditFamilies(families, running.audit);
-  backupFamilies(families, running.backup, running.member.metrics);
   followFamilies(families, running.member);
   v2Families(families);
   grpcFamilies(families, sources.transport);
@@ -69,6 +61,7 @@ export function memberMetricFamilies(running: MonitoredMember, sources: MetricSo
   running.member.slowness.families(families);
   running.member.sickMembers.families(families);
   processFamilies(families);
+  running.member.features.metrics(families, clientUrlsOf(running.member.config));
   return families;
 }
 
@@ -77,9 +70,10 @@ const SETTINGS_LABELS = ["url", "urls", "path", "exceptions", "new_user"];
 
 /** Derives the metrics of --listen-metrics-urls, whose readers may have none of the clients' credentials. */
 export function metricsPortFamilies(ofClientPort: MetricFamilies, { member }: MonitoredMember): MetricFamilies {
-  const families = ofClientPort.withoutLabels(SETTINGS_LABELS);
+  const families = ofClientPort.withoutLabels([]);
   resourceFamilies(families, member, member.config.listenMetricsUrls);
-  return families;
+  member.features.metrics(families, member.config.listenMetricsUrls);
+  return families.withoutLabels(SETTINGS_LABELS);
 }
 
 /**
@@ -260,20 +254,6 @@ function memoryFamilies(families: MetricFamilies, member: Pick<MemberHost, "clie
     "etcd_ts_memory_response_limit_bytes",
     "The most memory for the response of one write, or for the watch events of one revision.",
     () => member.state.memory.responseBytesMax,
-  );
-}
-
-/** Metrics of the audit log. They have no samples while it is off. */
-function auditFamilies(families: MetricFamilies, audit: AuditLog | undefined): void {
-  families.counter(
-    "etcd_ts_audit_lines_total",
-    "Audit log lines produced, including dropped ones.",
-    () => audit?.lines ?? [],
-  );
-  families.counter(
-    "etcd_ts_audit_dropped_lines_total",
-    "Audit log lines lost because the disk was too slow or failed.",
-    () => audit?.dropped ?? [],
   );
 }
 

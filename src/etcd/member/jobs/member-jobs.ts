@@ -2,7 +2,6 @@
  * Builds the background jobs that every member runs. `running-member.ts` adds those that need the member's services.
  */
 
-import { endedBackupJob } from "../../../features/backup/ended-backup.ts";
 import { optimizerPauseJob } from "../../../features/health/optimizer-pause.ts";
 import { sickLeaderJob } from "../../../features/health/sick-leader.ts";
 import { failedReadJob } from "../../../features/integrity/failed-read-job.ts";
@@ -53,7 +52,6 @@ export function memberJobs(
     new RootFinder(member),
     memoryWatch(member),
     catchUpWatch(member),
-    endedBackupJob(member, fileSystem),
     scrubberJob(member, wal),
     failedReadJob(member, wal),
     member.health,

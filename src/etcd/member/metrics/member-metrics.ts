@@ -22,8 +22,6 @@ export class MemberMetrics {
   heartbeatSendFailures = 0;
   snapshotApplyInProgress = 0;
   learnerPromotions = 0;
-  /** True if the member has lost its backup settings. */
-  hasBackupEnded = false;
   readonly maintenance: MaintenanceMetrics = new MaintenanceMetrics();
   readonly catchUp: CatchUpMetrics = new CatchUpMetrics();
   readonly disk: { scrubs: number; scrubbedBytes: number; walServedBytes: number; walKeptBytes: number } = {

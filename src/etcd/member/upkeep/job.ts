@@ -1,4 +1,4 @@
-/** The interface of a member's background jobs, and two factories for jobs that run on a timer. */
+/** The interface of a member's background jobs, and factories for the usual kinds. */
 import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import type { Clock, Timer } from "../../../base/io/clock.ts";
 import type { Logger } from "../../../base/io/logger.ts";
@@ -54,4 +54,21 @@ export function periodicJob(
       return timer.stop();
     },
   };
+}
+
+/** Several jobs as one. `undefined` stands for a job that is switched off. */
+export function jobGroup(...jobs: readonly (Job | undefined)[]): Job {
+  const present = jobs.filter((job) => job !== undefined);
+  return {
+    start() {
+      for (const job of present) job.start();
+    },
+    stop: () => stopAll(present),
+  };
+}
+
+/** Stops the jobs concurrently. Settles only when all have stopped, and rejects with the first failure. */
+export async function stopAll(jobs: readonly Job[]): Promise<void> {
+  for (const result of await Promise.allSettled(jobs.map(async (job) => job.stop())))
+    if (result.status === "rejected") throw result.reason;
 }

@@ -13,13 +13,8 @@
  * Bytes after the links are ignored, so that a later release can append to the format.
  */
 
-/**
- * The states of a member's data on disk:
- * - `outvoted`: the database's pages are intact, but its hash differs from the majority's.
- * - `misplaced`: the member's files were removed, moved or replaced, so it acknowledges no entries.
- */
-export const DISK_STATES = ["intact", "damaged", "outvoted", "misplaced"] as const;
-export type DiskState = (typeof DISK_STATES)[number];
+import type { DiskState } from "../../../etcd/state/corruption/disk-state.ts";
+import { DISK_STATES } from "../../../etcd/state/corruption/disk-state.ts";
 
 /** What a member knows of itself without measuring. */
 export interface MemberFacts {

@@ -18,7 +18,7 @@ import { InternalAuthenticateRequest } from "../../../../base/proto/generated/ra
 import type { AuthenticateResponse } from "../../../../base/proto/generated/rpc.ts";
 import type { ServerCall } from "../../../../wire/grpc/server-call.ts";
 import type { Span } from "../../../../wire/tracing/span.ts";
-import type { PasswordAuthority } from "../../../member/following.ts";
+import type { PasswordAuthority } from "../../../member/roles.ts";
 import type { AuthOutcome } from "../../../state/apply/auth-requests.ts";
 import { RequestField } from "../../../state/apply/raft-request.ts";
 import type { AuthInfo } from "../../../state/auth/auth-info.ts";

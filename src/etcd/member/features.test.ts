@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SimulatedClock } from "../../../../test/sim/clock.ts";
-import { recordingLogger } from "../../../../test/support/collected-log.ts";
-import { sleep } from "../../../base/io/clock.ts";
-import type { Logger } from "../../../base/io/logger.ts";
-import { periodicJob } from "./job.ts";
-import { Upkeep } from "./upkeep.ts";
+import { SimulatedClock } from "../../../test/sim/clock.ts";
+import { recordingLogger } from "../../../test/support/collected-log.ts";
+import { sleep } from "../../base/io/clock.ts";
+import type { Logger } from "../../base/io/logger.ts";
+import { Features } from "./features.ts";
+import { periodicJob } from "./upkeep/job.ts";
 
 function setUp(): { clock: SimulatedClock; logger: Logger; events: string[] } {
   const events: string[] = [];
@@ -28,14 +28,14 @@ test("a periodic job never overlaps itself, continues after a failure, and logs 
   assert.deepEqual(events, ["run", "failed", "run"]);
 });
 
-test("upkeep waits for every job to stop, even if one fails to", async () => {
+test("stop() waits for every job to stop, even if one fails to", async () => {
   const { clock, logger, events } = setUp();
-  const upkeep = new Upkeep(logger);
-  upkeep.add({ start: () => void events.push("first"), stop: () => Promise.reject(new Error("broken")) }, undefined, {
+  const features = new Features(logger);
+  features.add({ start: () => void events.push("first"), stop: () => Promise.reject(new Error("broken")) }, undefined, {
     start: () => void events.push("second"),
     stop: () => sleep(clock, 100).then(() => void events.push("stopped")),
   });
-  upkeep.start();
-  await clock.runUntil(upkeep.stop());
+  features.start();
+  await clock.runUntil(features.stop());
   assert.deepEqual(events, ["first", "second", "stopped", "failed to stop a background job"]);
 });

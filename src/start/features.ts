@@ -1,0 +1,26 @@
+/** The only list of a member's features. */
+
+import type { MemberServices } from "../etcd/api/services/member-services.ts";
+import type { Feature } from "../etcd/member/feature.ts";
+import type { Member } from "../etcd/member/member.ts";
+import type { MemberEnvironment, Platform } from "../etcd/member/member-environment.ts";
+import type { PeerRequests } from "../etcd/member/peer-transport.ts";
+import { auditFeature } from "../features/audit/feature.ts";
+import { backupFeature } from "../features/backup/feature.ts";
+
+/** All that a feature may ask for beside the member. Each declares the few entries that it uses. */
+export interface FeatureParts extends MemberEnvironment {
+  /** The platform as it is. The member's own file system refuses all paths while its files are misplaced. */
+  readonly machine: Platform;
+  readonly services: MemberServices;
+  readonly requests: PeerRequests;
+}
+
+/**
+ * Refusals are asked in this order, and a feature's `methods()` sees those of the features before it. So the audit log
+ * comes last.
+ */
+export const FEATURES: readonly ((member: Member, parts: FeatureParts) => Feature | Promise<Feature>)[] = [
+  backupFeature,
+  auditFeature,
+];
