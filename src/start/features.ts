@@ -7,6 +7,7 @@ import type { MemberEnvironment, Platform } from "../etcd/member/member-environm
 import type { PeerRequests } from "../etcd/member/peer-transport.ts";
 import { auditFeature } from "../features/audit/feature.ts";
 import { backupFeature } from "../features/backup/feature.ts";
+import { healthFeature } from "../features/health/feature.ts";
 
 /** All that a feature may ask for beside the member. Each declares the few entries that it uses. */
 export interface FeatureParts extends MemberEnvironment {
@@ -21,6 +22,7 @@ export interface FeatureParts extends MemberEnvironment {
  * comes last.
  */
 export const FEATURES: readonly ((member: Member, parts: FeatureParts) => Feature | Promise<Feature>)[] = [
+  healthFeature,
   backupFeature,
   auditFeature,
 ];

@@ -29,7 +29,6 @@ import { type MemberNetwork, NO_NETWORK } from "../etcd/member/member-parts.ts";
 import { MemberMetrics } from "../etcd/member/metrics/member-metrics.ts";
 import { DataDirWatch } from "../etcd/member/upkeep/data-dir-watch.ts";
 import { checkV2Keys } from "../etcd/member/v2-check.ts";
-import { clientSheddingJob } from "../features/health/client-shedding.ts";
 import { StateProof } from "../features/integrity/state-proof.ts";
 import { maintenanceJobs } from "../features/quota/auto-maintenance.ts";
 import { BlameFile } from "../features/quota/blame-file.ts";
@@ -136,7 +135,7 @@ export async function runMember(
   const firstMark = { memberId: raft.memberId, heldIndex: 0, receivedIndex: 0, doubtIndex: 0 };
   const walMark = new WalMarkKeeper({ ...machine, dirs }, member, options.stored ?? { mark: firstMark });
   const proof = new StateProof(member, { requests: network.requests, corruption, suspicion: options.stored?.proof });
-  member.features.add(corruption, walMark, proof, clientSheddingJob(member, services.shedder));
+  member.features.add(corruption, walMark, proof);
   if (config.autoMaintenance) {
     const alarm = new QuotaAlarm(member, environment);
     await alarm.load();

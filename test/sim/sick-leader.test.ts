@@ -1,7 +1,9 @@
 /** The leadership leaves a sick member, and stays where it is if no other member would do better (ADR 0032). */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { idHex } from "../../src/base/bytes.ts";
+import type { HealthMonitor } from "../../src/features/health/health-monitor.ts";
 import { Prng } from "../support/prng.ts";
 import type { SimulatedCluster } from "./cluster.ts";
 import type { SimulatedNode } from "./node.ts";
@@ -265,7 +267,7 @@ test("a follower that sends no reports takes over from a stalled disk, unless it
     }
     await cluster.run(6000);
     assert.deepEqual(
-      memberOf(leader).health.cluster.members.map(({ hasReport }) => hasReport),
+      (memberOf(leader).features.health as HealthMonitor).cluster.members.map(({ hasReport }) => hasReport),
       [true, false, false],
     );
     for (const node of isShared ? cluster.nodes : [leader]) slowDisk(cluster, node, 3000);

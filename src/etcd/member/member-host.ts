@@ -7,8 +7,6 @@ import type { TransientSet } from "../../base/collections/transient-set.ts";
 import type { EtcdError } from "../../base/errors/etcd-error.ts";
 import type { Clock } from "../../base/io/clock.ts";
 import type { Logger } from "../../base/io/logger.ts";
-import type { HealthReport } from "../../features/health/rules/health-report.ts";
-import type { Cause, ClusterHealth, MemberHealth } from "../../features/health/rules/sickness.ts";
 import type { ClientMemory } from "../../wire/socket/client-memory.ts";
 import type { Tracer } from "../../wire/tracing/tracer.ts";
 import type { RawNode } from "../raft/raw-node.ts";
@@ -122,17 +120,8 @@ export interface MemberHost {
   /** Called when a user may have lost a permission. Not called for changes that only grant permissions. */
   readonly onAuthChange: Set<() => void>;
 
-  // --- Health ---
+  // --- The disk ---
 
-  /** The measured health of this member and its peers (`features/health/health-monitor.ts`). */
-  readonly health: {
-    readonly periodMs: number;
-    readonly onSample: Set<() => void>;
-    readonly cluster: ClusterHealth;
-    readonly own: MemberHealth;
-    readonly sickness: Cause | undefined;
-    reportOf(id: bigint): { readonly report: HealthReport; readonly ageMs: number } | undefined;
-  };
   /** Known damage of this member's database or WAL. */
   readonly damage: MemberDamage;
   /** Whether the other voters' disks are intact, so that a damaged member can refer clients to them. */

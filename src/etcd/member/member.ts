@@ -13,8 +13,6 @@ import type { Clock } from "../../base/io/clock.ts";
 import { runAllSteps } from "../../base/io/closing.ts";
 import type { Logger } from "../../base/io/logger.ts";
 import type { Random } from "../../base/io/random.ts";
-import { HealthMonitor } from "../../features/health/health-monitor.ts";
-import { SickMembers } from "../../features/health/sick-members.ts";
 import { VoterDisks } from "../../features/integrity/voter-disks.ts";
 import { ClientMemory, UNLIMITED } from "../../wire/socket/client-memory.ts";
 import type { Tracer } from "../../wire/tracing/tracer.ts";
@@ -76,8 +74,6 @@ export class Member implements MemberHost {
   readonly defragmentation: Defragmentation;
   readonly damage: MemberDamage;
   readonly voterDisks: VoterDisks;
-  readonly health: HealthMonitor;
-  readonly sickMembers: SickMembers;
   readonly versions: VersionKeeper;
   readonly features: Features;
   readonly peers: PeerTransport;
@@ -143,9 +139,7 @@ export class Member implements MemberHost {
     this.onApplied = new Set();
     this.onAuthChange = new Set();
     this.damage = new MemberDamage(this);
-    this.health = new HealthMonitor(this);
     this.voterDisks = new VoterDisks(this);
-    this.sickMembers = new SickMembers(this);
     this.isRemoved = false;
     this.mayRestart = false;
     this.quotaAlarm = undefined;

@@ -2,17 +2,20 @@
  * Turns the sending away of clients on and off, as `features/health/rules/shed-rule.ts` decides from each health
  * sample.
  */
+
 import { unreachable } from "../../base/assert.ts";
 import type { Member } from "../../etcd/member/member.ts";
 import type { Job } from "../../etcd/member/upkeep/job.ts";
 import type { ClientShedder } from "../../wire/server/client-shedder.ts";
+import type { HealthMonitor } from "./health-monitor.ts";
 import { ShedRule } from "./rules/shed-rule.ts";
 
 export function clientSheddingJob(
-  member: Pick<Member, "clock" | "health" | "leader" | "logger">,
+  member: Pick<Member, "clock" | "leader" | "logger">,
+  health: HealthMonitor,
   shedder: Pick<ClientShedder, "awaitsRetries" | "hurry" | "readmit" | "refusedCalls" | "start" | "stop">,
 ): Job {
-  const { clock, health, logger } = member;
+  const { clock, logger } = member;
   const rule = new ShedRule();
   let refusedBefore = 0;
   // DIVERGES: an etcd member keeps its clients, however slowly it serves them (ADR 0069).

@@ -7,6 +7,7 @@
 import type { Timer } from "../../base/io/clock.ts";
 import { requestTimeoutMs } from "../../etcd/member/config/member-config.ts";
 import type { MemberHost } from "../../etcd/member/member-host.ts";
+import type { PeerHealth } from "../../etcd/member/roles.ts";
 import type { Job } from "../../etcd/member/upkeep/job.ts";
 import { NONE } from "../../etcd/raft/types.ts";
 import type { DiskState } from "../../etcd/state/corruption/disk-state.ts";
@@ -22,6 +23,7 @@ import {
   type Vitals,
 } from "./rules/health-report.ts";
 import { LINK_SAMPLES, LinkMeter } from "./rules/link-meter.ts";
+import { mayWaitForQuorum } from "./rules/quorum-wait.ts";
 import { Samples } from "./rules/samples.ts";
 import { type Cause, type ClusterHealth, type MemberHealth, sicknessOf } from "./rules/sickness.ts";
 import { VitalsMeter } from "./rules/vitals-meter.ts";
@@ -30,6 +32,8 @@ import { VitalsMeter } from "./rules/vitals-meter.ts";
 const PERIOD_MS_MIN = 100;
 /** From this rate of writes (1 MB/s), a leader's links and disk may be slow only because they are full. */
 const BULK_BYTES_PER_MS = 1000;
+/** A peer that has been connected for this many sample periods without a report will send none. */
+const REPORT_PERIODS = 5;
 
 export type HealthHost = Pick<
   MemberHost,
@@ -56,7 +60,7 @@ export type HealthHost = Pick<
   };
 };
 
-export class HealthMonitor implements Job {
+export class HealthMonitor implements Job, PeerHealth {
   /** The time between two samples, and between two reports. */
   readonly periodMs: number;
   /** Called after each sample, when {@link cluster} is new. */
@@ -119,8 +123,39 @@ export class HealthMonitor implements Job {
     return this.#sickness;
   }
 
+  diskOf(id: bigint): DiskState | undefined {
+    const { clock, peers } = this.#member;
+    const connectedMs = clock.now() - (peers.activeSinceMs(id) ?? Number.POSITIVE_INFINITY);
+    const isSilent = connectedMs >= REPORT_PERIODS * this.periodMs;
+    return this.#reportOf(id)?.report.facts.disk ?? (isSilent ? "intact" : undefined);
+  }
+
+  isServing(id: bigint): boolean {
+    return this.#reportOf(id)?.report.facts.isServing ?? true;
+  }
+
+  /** True if the member reports that its WAL has stalled: for the request timeout, or while another voter's has not. */
+  isStalled(id: bigint): boolean {
+    const member = this.#cluster.members.find((each) => each.id === id);
+    return member?.hasReport === true && sicknessOf(member, this.#cluster) === "wal-stalled";
+  }
+
+  mayWaitForQuorum(ticksSincePostponed: number): boolean {
+    const { config, state } = this.#member;
+    const peers = state.cluster
+      .votingMembers()
+      .flatMap(({ id }) => this.#reportOf(id) ?? [])
+      .map(({ report, ageMs }) => ({ vitals: report.vitals, ageMs }));
+    return mayWaitForQuorum({
+      reports: [{ vitals: this.own.vitals, ageMs: 0 }, ...peers],
+      ticksSincePostponed,
+      electionTicks: config.electionTicks,
+      tickMs: config.heartbeatIntervalMs,
+    });
+  }
+
   /** A peer's latest report, however old. Undefined for etcd. */
-  reportOf(id: bigint): { readonly report: HealthReport; readonly ageMs: number } | undefined {
+  #reportOf(id: bigint): { readonly report: HealthReport; readonly ageMs: number } | undefined {
     const meter = this.#links.get(id);
     return meter?.report && { report: meter.report, ageMs: this.#member.clock.now() - meter.heardMs };
   }

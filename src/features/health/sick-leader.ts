@@ -6,12 +6,10 @@ import type { Job } from "../../etcd/member/upkeep/job.ts";
 import type { HealthMonitor } from "./health-monitor.ts";
 import { afterHandover, chooseSuccessor, type Handovers, isResting, NO_HANDOVERS } from "./rules/leader-choice.ts";
 
-type Host = Pick<MemberHost, "clock" | "logger" | "memberId" | "node" | "peers" | "transferLeader"> & {
-  readonly health: HealthMonitor;
-};
+type Host = Pick<MemberHost, "clock" | "logger" | "memberId" | "node" | "peers" | "transferLeader">;
 
-export function sickLeaderJob(member: Host): Job {
-  const { clock, health, logger } = member;
+export function sickLeaderJob(member: Host, health: HealthMonitor): Job {
+  const { clock, logger } = member;
   let past: Handovers = NO_HANDOVERS;
   const check = (): void => {
     const nowMs = clock.now();

@@ -20,7 +20,7 @@ const HASH_BYTES_PER_MS = 5000;
 
 type Host = Pick<
   Member,
-  "appliedIndex" | "clock" | "clusterId" | "health" | "isStopping" | "memberId" | "node" | "peers" | "state"
+  "appliedIndex" | "clock" | "clusterId" | "features" | "isStopping" | "memberId" | "node" | "peers" | "state"
 >;
 
 type Requests = Pick<PeerRequests, "hashKv" | "holdsRecords">;
@@ -94,7 +94,7 @@ export class TransferHold {
 
   /** A peer that cannot read its keys has none to defend. */
   #afterFailure(peer: bigint): ReceiverEvidence {
-    return this.#member.health.reportOf(peer)?.report.facts.disk === "damaged" ? "none" : "unavailable";
+    return this.#member.features.health.diskOf(peer) === "damaged" ? "none" : "unavailable";
   }
 
   #holds(waitedMs: number): boolean {

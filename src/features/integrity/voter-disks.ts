@@ -7,10 +7,7 @@ import type { MemberHost } from "../../etcd/member/member-host.ts";
 import type { Job } from "../../etcd/member/upkeep/job.ts";
 import type { DiskState } from "../../etcd/state/corruption/disk-state.ts";
 
-/** A voter that has been connected for this many sample periods without a report will send none. */
-const REPORT_PERIODS = 5;
-
-type Parts = Pick<MemberHost, "clock" | "damage" | "health" | "logger" | "memberId" | "state"> & {
+type Parts = Pick<MemberHost, "damage" | "features" | "logger" | "memberId" | "state"> & {
   readonly peers: Pick<MemberHost["peers"], "activeSinceMs">;
 };
 
@@ -25,11 +22,11 @@ export class VoterDisks implements Job {
   }
 
   start(): void {
-    this.#member.health.onSample.add(this.#check);
+    this.#member.features.health.onSample.add(this.#check);
   }
 
   stop(): void {
-    this.#member.health.onSample.delete(this.#check);
+    this.#member.features.health.onSample.delete(this.#check);
   }
 
   /** True if another voter is connected and has not reported damage. */
@@ -42,20 +39,8 @@ export class VoterDisks implements Job {
     return this.#connected().some((id) => this.#diskOf(id) === undefined);
   }
 
-  /**
-   * True if the voter has had time to report, and has not reported its files missing. A voter with damaged files
-   * counts, since it still votes.
-   */
-  keepsFiles(id: bigint): boolean {
-    return (this.#diskOf(id) ?? "misplaced") !== "misplaced";
-  }
-
   #diskOf(id: bigint): DiskState | undefined {
-    const { clock, health, peers } = this.#member;
-    const connectedMs = clock.now() - (peers.activeSinceMs(id) ?? Number.POSITIVE_INFINITY);
-    return (
-      health.reportOf(id)?.report.facts.disk ?? (connectedMs >= REPORT_PERIODS * health.periodMs ? "intact" : undefined)
-    );
+    return this.#member.features.health.diskOf(id);
   }
 
   #connected(): bigint[] {

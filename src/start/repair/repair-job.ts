@@ -184,7 +184,7 @@ export class RepairJob implements Job {
   }
 
   #mayStop({ part }: DamageError): boolean {
-    const { clock, health, memberId, peers, state, voterDisks } = this.#member;
+    const { clock, features, memberId, peers, state } = this.#member;
     const others = state.cluster.members().filter(({ id }) => id !== memberId);
     const refusal = stopRefusal({
       memberId,
@@ -192,8 +192,9 @@ export class RepairJob implements Job {
       others: others.map(({ id, isLearner }) => {
         const sinceMs = peers.activeSinceMs(id);
         const connectedMs = sinceMs === undefined ? undefined : clock.now() - sinceMs;
-        const isServing = health.reportOf(id)?.report.facts.isServing ?? true;
-        return { id, isLearner, connectedMs, keepsFiles: voterDisks.keepsFiles(id), isServing };
+        // A voter with damaged files counts, since it still votes. One that has had no time to report does not.
+        const keepsFiles = (features.health.diskOf(id) ?? "misplaced") !== "misplaced";
+        return { id, isLearner, connectedMs, keepsFiles, isServing: features.health.isServing(id) };
       }),
       waitedMs: clock.now() - (this.#sinceMs ?? 0),
       keepsId: part === "database",

@@ -59,7 +59,6 @@ export function memberMetricFamilies(running: MonitoredMember, sources: MetricSo
   healthFamilies(families, sources.health);
   scrapeFamilies(families, sources.scrapes);
   running.member.slowness.families(families);
-  running.member.sickMembers.families(families);
   processFamilies(families);
   running.member.features.metrics(families, clientUrlsOf(running.member.config));
   return families;

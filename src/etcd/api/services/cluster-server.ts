@@ -9,7 +9,6 @@ import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import { sleep } from "../../../base/io/clock.ts";
 import type { LogFields } from "../../../base/io/logger.ts";
 import type { ResponseHeader } from "../../../base/proto/generated/rpc.ts";
-import { isStalled } from "../../../features/health/stalled-members.ts";
 import type { ServerCall } from "../../../wire/grpc/server-call.ts";
 import { requestTimeoutMs } from "../../member/config/member-config.ts";
 import type { Member } from "../../member/member.ts";
@@ -45,7 +44,7 @@ type ClusterHost = SuccessorHost &
     Member,
     | "clock"
     | "config"
-    | "health"
+    | "features"
     | "isLeader"
     | "isRemoved"
     | "isStopping"
@@ -240,7 +239,7 @@ export class MemberClusterServer implements ClusterServer {
     return {
       localId: memberId,
       activeSinceMs: (id) => peers.activeSinceMs(id),
-      isStalled: (id) => isStalled(this.#member, id),
+      isStalled: (id) => this.#member.features.health.isStalled(id),
     };
   }
 

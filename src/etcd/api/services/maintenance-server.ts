@@ -21,7 +21,6 @@ import {
   type StatusResponse,
 } from "../../../base/proto/generated/rpc.ts";
 import { minorVersionText, versionText } from "../../../base/text/semver.ts";
-import { isStalled } from "../../../features/health/stalled-members.ts";
 import { lacksCopy, refuseAllClear } from "../../../features/standby/standby-calls.ts";
 import type { ServerCall } from "../../../wire/grpc/server-call.ts";
 import { BoltDamagedError } from "../../disk/bolt/errors.ts";
@@ -64,7 +63,7 @@ type MaintenanceHost = Pick<
   | "defragmentation"
   | "follower"
   | "header"
-  | "health"
+  | "features"
   | "isLeader"
   | "isPublished"
   | "isStopping"
@@ -236,7 +235,7 @@ export class MemberMaintenanceServer implements MaintenanceServer {
     const transferee = member.state.cluster.member(target);
     if (transferee === undefined || transferee.isLearner) throw etcdError("BadLeaderTransferee");
     // DIVERGES: etcd tries, and accepts no write for an election timeout.
-    if (target !== member.memberId && isStalled(member, target))
+    if (target !== member.memberId && member.features.health.isStalled(target))
       throw textError(
         GrpcCode.FailedPrecondition,
         `member ${idHex(target)} cannot lead: the disk of its WAL has stalled`,

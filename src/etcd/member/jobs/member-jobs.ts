@@ -1,9 +1,3 @@
-/**
- * Builds the background jobs that every member runs. `running-member.ts` adds those that need the member's services.
- */
-
-import { optimizerPauseJob } from "../../../features/health/optimizer-pause.ts";
-import { sickLeaderJob } from "../../../features/health/sick-leader.ts";
 import { failedReadJob } from "../../../features/integrity/failed-read-job.ts";
 import { scrubberJob } from "../../../features/integrity/scrubber.ts";
 import { RootFinder } from "../../../features/quota/root-finder.ts";
@@ -24,12 +18,7 @@ const SEGMENT_PURGE_MS = 1000;
 
 export function memberJobs(
   member: Member,
-  {
-    dataDirWatch,
-    dirs,
-    fileSystem,
-    pauseOptimizer,
-  }: Pick<MemberParts, "dataDirWatch" | "dirs" | "fileSystem" | "pauseOptimizer">,
+  { dataDirWatch, dirs, fileSystem }: Pick<MemberParts, "dataDirWatch" | "dirs" | "fileSystem">,
 ): (Job | undefined)[] {
   const { clock, config, versions } = member;
   const { wal } = member.stored;
@@ -54,10 +43,6 @@ export function memberJobs(
     catchUpWatch(member),
     scrubberJob(member, wal),
     failedReadJob(member, wal),
-    member.health,
-    sickLeaderJob(member),
-    pauseOptimizer && optimizerPauseJob(member, pauseOptimizer),
-    member.sickMembers,
     member.voterDisks,
     member.slowness,
     walReserveJob(member, { wal, snapshots: { force: () => member.forceSnapshot() }, freeDiskBytes }),

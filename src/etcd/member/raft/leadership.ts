@@ -8,7 +8,6 @@ import { type EtcdError, etcdError } from "../../../base/errors/etcd-error.ts";
 import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import { goDurationTextMs } from "../../../base/go/go-duration.ts";
 import type { LogFields } from "../../../base/io/logger.ts";
-import { mayWaitForQuorum, type SilentQuorum } from "../../../features/health/rules/quorum-wait.ts";
 import { describeLeaderChange } from "../../raft/describe.ts";
 import { NONE } from "../../raft/types.ts";
 import { quorumOf } from "../../state/membership/reconfig-check.ts";
@@ -19,7 +18,7 @@ export type LeadershipHost = Pick<
   MemberHost,
   | "clock"
   | "config"
-  | "health"
+  | "features"
   | "isLeader"
   | "linearizableRead"
   | "logger"
@@ -95,9 +94,9 @@ export class Leadership {
 
   /** Call before each Raft tick. */
   tick(): void {
-    const { clock, config } = this.#member;
+    const { clock, config, features } = this.#member;
     const { node } = this.#driver;
-    const isPostponed = node.isLosingQuorum && mayWaitForQuorum(this.#silentQuorum());
+    const isPostponed = node.isLosingQuorum && features.health.mayWaitForQuorum(this.#ticksSincePostponed);
     if (isPostponed) node.postponeQuorumCheck();
     this.#ticksSincePostponed = isPostponed ? 0 : this.#ticksSincePostponed + 1;
     // Both reset Raft's election timer, so earlier ticks no longer prove anything.
@@ -105,20 +104,6 @@ export class Leadership {
     else if (this.#ticksMs.push(clock.now()) > 2 * config.electionTicks) this.#ticksMs.shift();
     this.#confirmAfterPause();
     if (this.#member.isLeader && this.#member.state.cluster.members().length > 1) this.#checkHeartbeatInTime();
-  }
-
-  #silentQuorum(): SilentQuorum {
-    const { config, health, state } = this.#member;
-    const peers = state.cluster
-      .votingMembers()
-      .flatMap(({ id }) => health.reportOf(id) ?? [])
-      .map(({ report, ageMs }) => ({ vitals: report.vitals, ageMs }));
-    return {
-      reports: [{ vitals: health.own.vitals, ageMs: 0 }, ...peers],
-      ticksSincePostponed: this.#ticksSincePostponed,
-      electionTicks: config.electionTicks,
-      tickMs: config.heartbeatIntervalMs,
-    };
   }
 
   /**
