@@ -8,6 +8,7 @@ import type { PeerRequests } from "../etcd/member/peer-transport.ts";
 import { auditFeature } from "../features/audit/feature.ts";
 import { backupFeature } from "../features/backup/feature.ts";
 import { healthFeature } from "../features/health/feature.ts";
+import { quotaFeature } from "../features/quota/feature.ts";
 
 /** All that a feature may ask for beside the member. Each declares the few entries that it uses. */
 export interface FeatureParts extends MemberEnvironment {
@@ -22,6 +23,7 @@ export interface FeatureParts extends MemberEnvironment {
  * comes last.
  */
 export const FEATURES: readonly ((member: Member, parts: FeatureParts) => Feature | Promise<Feature>)[] = [
+  quotaFeature,
   healthFeature,
   backupFeature,
   auditFeature,

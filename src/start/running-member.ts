@@ -28,12 +28,10 @@ import type { MemberEnvironment, Platform } from "../etcd/member/member-environm
 import { type MemberNetwork, NO_NETWORK } from "../etcd/member/member-parts.ts";
 import { MemberMetrics } from "../etcd/member/metrics/member-metrics.ts";
 import { DataDirWatch } from "../etcd/member/upkeep/data-dir-watch.ts";
+import { periodicJob } from "../etcd/member/upkeep/job.ts";
 import { checkV2Keys } from "../etcd/member/v2-check.ts";
+import { HashMonitor } from "../features/integrity/hash-monitor.ts";
 import { StateProof } from "../features/integrity/state-proof.ts";
-import { maintenanceJobs } from "../features/quota/auto-maintenance.ts";
-import { BlameFile } from "../features/quota/blame-file.ts";
-import { QuotaAlarm } from "../features/quota/quota-alarm.ts";
-import { resourceMetricsMethod } from "../features/quota/resource-families.ts";
 import { followMethods } from "../features/standby/follow-service.ts";
 import type { WithSecondOpinionPolicy } from "../wire/tls/second-opinion-policy.ts";
 import type { Tracer } from "../wire/tracing/tracer.ts";
@@ -136,14 +134,9 @@ export async function runMember(
   const walMark = new WalMarkKeeper({ ...machine, dirs }, member, options.stored ?? { mark: firstMark });
   const proof = new StateProof(member, { requests: network.requests, corruption, suspicion: options.stored?.proof });
   member.features.add(corruption, walMark, proof);
-  if (config.autoMaintenance) {
-    const alarm = new QuotaAlarm(member, environment);
-    await alarm.load();
-    member.quotaAlarm = alarm;
-    const blameFile = new BlameFile(environment);
-    await blameFile.load();
-    member.features.add(...maintenanceJobs(member, { ...environment, alarm, blameFile, requests: network.requests }));
-  }
+  const hashes = config.autoMaintenance ? new HashMonitor(member, network.requests) : undefined;
+  const hashChecks = { periodMs: config.compactHashCheckTimeMs, failureMessage: "failed to compare compaction hashes" };
+  member.features.add(hashes && periodicJob(member, hashChecks, () => hashes.check()));
   const running: RunningMember = {
     ...services,
     methods: member.features.methods(services.methods),
@@ -169,7 +162,7 @@ export async function runMember(
 function servicesOf(member: Member, parts: Omit<ServiceParts, "ownMethods">): MemberServices {
   return memberServices(member, {
     ...parts,
-    ownMethods: (gate) => [resourceMetricsMethod(gate, member), ...followMethods(gate, member)],
+    ownMethods: (gate) => followMethods(gate, member),
   });
 }
 

@@ -128,11 +128,6 @@ export interface MemberHost {
   readonly voterDisks: { readonly hasAlternative: boolean };
   /** True while the disk is too full for the WAL or the database. */
   readonly outOfSpace: boolean;
-  /**
-   * Set with --auto-maintenance. Before the member proposes a NOSPACE alarm it awaits `claim()`, which records on disk
-   * that the quota raised the alarm, and not an operator.
-   */
-  readonly quotaAlarm: { claim(): Promise<void> } | undefined;
   /** The error for writes while the member's files are removed, moved or replaced. Undefined otherwise. */
   readonly misplacement: EtcdError | undefined;
 

@@ -4,17 +4,11 @@
  * database.
  */
 
-import { assert } from "../../base/assert.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import { inTurns } from "../../base/io/clock.ts";
 import { closeAfterFailure } from "../../base/io/closing.ts";
-import { inflateBounded } from "../../base/io/node/inflate.ts";
 import type { ResponseHeader } from "../../base/proto/generated/rpc.ts";
 import { versionText } from "../../base/text/semver.ts";
-import { Admission } from "../../features/quota/rules/admission.ts";
-import { PrefixQuota } from "../../features/quota/rules/prefix-quota.ts";
-import { QuotaGuard } from "../../features/quota/rules/quota-guard.ts";
-import { UsageTrend } from "../../features/quota/rules/usage-trend.ts";
 import type { ClientMemory } from "../../wire/socket/client-memory.ts";
 import { BoltBackend } from "../disk/bolt/backend.ts";
 import type { BackendOptions } from "../disk/bolt/backend-options.ts";
@@ -22,6 +16,7 @@ import { crc32c } from "../disk/crc32c.ts";
 import { AlarmStore } from "../state/alarm/alarm-store.ts";
 import { Applier } from "../state/apply/applier.ts";
 import { type ConsistentIndex, loadConsistentIndex } from "../state/apply/consistent-index.ts";
+import type { QuotaReserve } from "../state/apply/quota-cost.ts";
 import { BackendQuota } from "../state/apply/quota-cost.ts";
 import { AuthStore, type TokenKeeper } from "../state/auth/auth-store.ts";
 import type { ResponseHeaderEncoder } from "../state/kv/response-header.ts";
@@ -36,8 +31,7 @@ import { type RestoredStore, StoreRestore } from "../state/mvcc/store-restore.ts
 import { discoverAllRoots } from "../state/usage/root-discovery.ts";
 import { detectStorageVersion } from "../state/version/storage-version.ts";
 import { type MemberConfig, minLeaseTtlSeconds } from "./config/member-config.ts";
-import type { PrefixLimit } from "./config/prefix-limits.ts";
-import { parsePrefixLimits } from "./config/prefix-limits.ts";
+import { prefixLimits } from "./config/prefix-limits.ts";
 import { entryCheck } from "./entry-check.ts";
 import type { MemberEnvironment } from "./member-environment.ts";
 import { MemoryGauge } from "./memory-gauge.ts";
@@ -163,8 +157,6 @@ export class MemberState {
   readonly alarms: AlarmStore;
   readonly cluster: RaftCluster;
   readonly quota: BackendQuota;
-  readonly trend: UsageTrend;
-  readonly admission: Admission | undefined;
   readonly header: ResponseHeaderEncoder;
   readonly memory: MemoryGauge;
   readonly applier: Applier;
@@ -188,6 +180,7 @@ export class MemberState {
       header: ResponseHeaderEncoder;
       auth: AuthStore | undefined;
       clientMemory: ClientMemory;
+      reserve: QuotaReserve;
     },
   ) {
     const { config, memberId, clusterId } = options;
@@ -212,9 +205,7 @@ export class MemberState {
     });
     if (options.seed === undefined) this.cluster.recover();
     else this.cluster.seed(options.seed);
-    this.trend = new UsageTrend(this.store.usage);
-    this.admission = createAdmission(config, this.store, this.trend);
-    this.quota = new BackendQuota(config.quotaBackendBytes, this.admission?.guard);
+    this.quota = new BackendQuota(config.quotaBackendBytes, options.reserve);
     this.header = options.header;
     this.memory = new MemoryGauge(config, database, options.clientMemory);
     this.applier = new Applier({
@@ -249,26 +240,4 @@ export class MemberState {
   headerOf(revision: number): ResponseHeader {
     return { clusterId: this.clusterId, memberId: this.memberId, revision, raftTerm: this.header.raftTerm };
   }
-}
-
-function prefixLimits({ prefixQuota }: MemberConfig): readonly PrefixLimit[] {
-  const parsed = parsePrefixLimits(prefixQuota);
-  assert(parsed.ok, "--prefix-quota was checked before the start");
-  return parsed.limits;
-}
-
-/**
- * Builds the check of writes against the prefix quotas and the quota guard (`features/quota/rules/quota-guard.ts`).
- * Returns undefined if neither is configured. The store must track the usage of the prefixes from {@link prefixLimits}.
- */
-function createAdmission(config: MemberConfig, store: Store, trend: UsageTrend): Admission | undefined {
-  const { quotaGuard: mode, quotaBackendBytes: quotaBytes } = config;
-  const reserveBytes = Math.floor((quotaBytes * config.quotaReservePercent) / 100);
-  const isGuarded = config.autoMaintenance && mode !== "never" && quotaBytes > 0;
-  const guard = isGuarded ? new QuotaGuard(store, trend, { mode, quotaBytes, reserveBytes }) : undefined;
-  const { watched } = store.usage;
-  const prefixQuotas = prefixLimits(config).map(({ limitBytes }, i) => new PrefixQuota(watched[i]!, limitBytes));
-  if (guard === undefined && prefixQuotas.length === 0) return undefined;
-  const enforcesPrefixQuotas = config.prefixQuotaMode === "enforce";
-  return new Admission({ store, guard, prefixQuotas, enforcesPrefixQuotas, inflate: inflateBounded });
 }

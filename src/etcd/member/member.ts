@@ -19,6 +19,7 @@ import type { Tracer } from "../../wire/tracing/tracer.ts";
 import { BackendOutOfSpaceError } from "../disk/bolt/errors.ts";
 import type { RawNode } from "../raft/raw-node.ts";
 import type { ConfState, Entry } from "../raft/types.ts";
+import type { QuotaReserve } from "../state/apply/quota-cost.ts";
 import { ResponseHeaderEncoder } from "../state/kv/response-header.ts";
 import { LeaseClock } from "../state/lease/lease-clock.ts";
 import { WatchHub } from "../state/watch/watch-hub.ts";
@@ -87,7 +88,6 @@ export class Member implements MemberHost {
    * snapshot with less memory.
    */
   mayRestart: boolean;
-  quotaAlarm: MemberHost["quotaAlarm"];
   /**
    * With --follow, the replication from the source cluster. The owner sets this before `start()`, and promoting the
    * member clears it.
@@ -142,7 +142,6 @@ export class Member implements MemberHost {
     this.voterDisks = new VoterDisks(this);
     this.isRemoved = false;
     this.mayRestart = false;
-    this.quotaAlarm = undefined;
     this.follower = undefined;
     this.proveState = () => Promise.resolve(true);
     this.recordCatchUp = () => undefined;
@@ -180,6 +179,7 @@ export class Member implements MemberHost {
     this.compactions = new CompactionRunner({
       ...parts,
       watchers: this.hub,
+      mustWait: () => this.features.space.pausesCompaction(),
       freeDiskSpace: () => this.snapshotFiles.freeDiskSpace(),
     });
     this.#apply = createApplyPipeline(this, parts, {
@@ -188,6 +188,7 @@ export class Member implements MemberHost {
       mayRestart: () => this.mayRestart,
       replaceState: (received) => {
         this.#state = this.#openState(received, undefined, this.#state.auth);
+        this.features.onSnapshot();
       },
     });
     this.versions = this.#apply.versions;
@@ -201,9 +202,16 @@ export class Member implements MemberHost {
    * {@link BootstrappedRaft}). `auth` is the previous state's auth store, which is reused after a snapshot.
    */
   #openState(database: OpenDatabase, seed: BootstrappedRaft["seed"], auth?: MemberState["auth"]): MemberState {
-    const { config, memberId, clusterId, header, clientMemory } = this;
+    const { config, memberId, clusterId, header, clientMemory, features } = this;
     const { tokens } = this.#parts;
-    return new MemberState(database, { config, memberId, clusterId, tokens, seed, header, auth, clientMemory });
+    const reserve: QuotaReserve = {
+      get reserveBytes() {
+        return features.space.reserveBytes;
+      },
+      hasSpace: (costBytes) => features.space.hasSpace(costBytes),
+    };
+    const options = { config, memberId, clusterId, tokens, seed, header, auth, clientMemory, reserve };
+    return new MemberState(database, options);
   }
 
   // --- Accessors for the services ---

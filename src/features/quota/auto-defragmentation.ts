@@ -9,6 +9,7 @@ import { humanBytes } from "../../base/text/human-bytes.ts";
 import { SEGMENT_BYTES } from "../../etcd/disk/wal/wal-options.ts";
 import type { Member } from "../../etcd/member/member.ts";
 import { NONE } from "../../etcd/raft/types.ts";
+import type { Limits } from "./limits.ts";
 import { checksumNeed } from "./rules/checksum-policy.ts";
 import { defragmentationNeed, isFileNearQuota, staggerRank, threatensReserve } from "./rules/space-policy.ts";
 import { spaceUsage } from "./space-usage.ts";
@@ -32,6 +33,7 @@ type DefragmentationHost = Pick<
 
 export class AutoDefragmentation {
   readonly #member: DefragmentationHost;
+  readonly #limits: Limits;
   readonly #freeDiskBytes: () => Promise<number>;
   #lastRunMs: number;
   #dueSinceMs: number | undefined;
@@ -42,7 +44,8 @@ export class AutoDefragmentation {
   /** The smallest size of the file since the last run, whether or not that run succeeded. */
   #smallestBytes = 0;
 
-  constructor(member: DefragmentationHost, freeDiskBytes: () => Promise<number>) {
+  constructor(member: DefragmentationHost, limits: Limits, freeDiskBytes: () => Promise<number>) {
+    this.#limits = limits;
     this.#member = member;
     this.#freeDiskBytes = freeDiskBytes;
     this.#lastRunMs = member.clock.now();
@@ -53,11 +56,11 @@ export class AutoDefragmentation {
    * allows.
    */
   isUrgent(): boolean {
-    const { backend, quota, admission } = this.#member.state;
+    const { backend, quota } = this.#member.state;
     const { sizeBytes } = backend;
     this.#smallestBytes = Math.min(this.#smallestBytes, sizeBytes);
-    if (admission?.guard?.isRestricting !== true) return false;
-    const limits = { quotaBytes: quota.bytesMax, reserveBytes: admission.guard.reserveBytes };
+    if (this.#limits.guard?.isRestricting !== true) return false;
+    const limits = { quotaBytes: quota.bytesMax, reserveBytes: this.#limits.guard.reserveBytes };
     return threatensReserve({ sizeBytes, smallestBytes: this.#smallestBytes }, limits);
   }
 
@@ -83,7 +86,7 @@ export class AutoDefragmentation {
     const isUnchanged = !isCompactedSinceLastRun && backend.sizeBytes === this.#last.sizeBytes;
     const { hasChecksums } = backend;
     if (isUnchanged && hasChecksums) return;
-    const usage = spaceUsage(member.state);
+    const usage = spaceUsage(member.state, this.#limits.guard);
     const isHealthy = this.#isHealthy();
     const isAlarmed = alarms.isRaised(AlarmType.NOSPACE);
     const nowMs = member.clock.now();
@@ -115,7 +118,8 @@ export class AutoDefragmentation {
    */
   #restRatio(): number {
     const { clock, metrics, state } = this.#member;
-    const isPressing = state.alarms.isRaised(AlarmType.NOSPACE) || isFileNearQuota(spaceUsage(state));
+    const isPressing =
+      state.alarms.isRaised(AlarmType.NOSPACE) || isFileNearQuota(spaceUsage(state, this.#limits.guard));
     return isPressing ? 0 : metrics.pace.restRatio(clock.now());
   }
 
@@ -137,7 +141,7 @@ export class AutoDefragmentation {
 
   async #defragment(reason: string): Promise<void> {
     const { clock, config, logger, metrics, defragmentation, state } = this.#member;
-    const before = spaceUsage(state);
+    const before = spaceUsage(state, this.#limits.guard);
     const neededBytes = Math.ceil(COPY_GROWTH * before.inUseBytes) + (config.walSegmentBytes ?? SEGMENT_BYTES);
     const freeBytes = await this.#freeDiskBytes();
     if (freeBytes < neededBytes)

@@ -1,19 +1,20 @@
 /**
- * Builds the background jobs of --auto-maintenance: the quota guard, recovery from NOSPACE, defragmentation, space
- * warnings and the comparison of compaction hashes.
+ * Builds the background jobs of --auto-maintenance: the quota guard, recovery from NOSPACE, defragmentation and
+ * space warnings.
  */
 
 import { AlarmType } from "../../base/proto/generated/rpc.ts";
 import type { Member } from "../../etcd/member/member.ts";
 import type { MemberEnvironment } from "../../etcd/member/member-environment.ts";
 import type { PeerRequests } from "../../etcd/member/peer-transport.ts";
-import { type Job, periodicJob, timerJob } from "../../etcd/member/upkeep/job.ts";
+import type { SpacePolicy } from "../../etcd/member/roles.ts";
+import { type Job, jobGroup, periodicJob, timerJob } from "../../etcd/member/upkeep/job.ts";
 import { NONE } from "../../etcd/raft/types.ts";
-import { HashMonitor } from "../integrity/hash-monitor.ts";
 import { AutoDefragmentation } from "./auto-defragmentation.ts";
-import type { BlameFile } from "./blame-file.ts";
+import { BlameFile } from "./blame-file.ts";
 import { GuardKeeper } from "./guard-keeper.ts";
-import type { QuotaAlarm } from "./quota-alarm.ts";
+import type { Limits } from "./limits.ts";
+import { QuotaAlarm } from "./quota-alarm.ts";
 import { QuotaRescue } from "./quota-rescue.ts";
 import { SpaceAdvice } from "./space-advice.ts";
 
@@ -22,22 +23,31 @@ const ADVICE_CHECK_MS = 10_000;
 
 type EvidenceHost = Pick<Member, "damage" | "misplacement" | "state">;
 
-export function maintenanceJobs(
+export interface AutoMaintenance extends Job, Pick<SpacePolicy, "pausesCompaction"> {
+  /** Records on disk that the quota raises the coming NOSPACE alarm, and not an operator. */
+  claimAlarm(): Promise<void>;
+}
+
+export interface MaintenanceParts extends Pick<MemberEnvironment, "clock" | "fileSystem" | "dirs"> {
+  readonly requests: PeerRequests;
+}
+
+export async function autoMaintenance(
   member: Member,
-  parts: Pick<MemberEnvironment, "fileSystem" | "dirs"> & {
-    alarm: QuotaAlarm;
-    blameFile: BlameFile;
-    requests: PeerRequests;
-  },
-): Job[] {
-  const { alarm, blameFile, fileSystem, dirs } = parts;
-  const rescue = new QuotaRescue(member, alarm);
+  limits: Limits,
+  parts: MaintenanceParts,
+): Promise<AutoMaintenance> {
+  const { fileSystem, dirs } = parts;
+  const alarm = new QuotaAlarm(member, parts);
+  await alarm.load();
+  const blameFile = new BlameFile(parts);
+  await blameFile.load();
+  const rescue = new QuotaRescue(member, limits, alarm);
   const freeDiskBytes = async (): Promise<number> =>
     (await fileSystem.availableBytes?.(dirs.snap)) ?? Number.POSITIVE_INFINITY;
-  const defragmentation = new AutoDefragmentation(member, freeDiskBytes);
-  const guard = new GuardKeeper(member, parts.requests, freeDiskBytes, blameFile);
-  const advice = new SpaceAdvice(member);
-  const hashes = new HashMonitor(member, parts.requests);
+  const defragmentation = new AutoDefragmentation(member, limits, freeDiskBytes);
+  const guard = new GuardKeeper(member, limits, parts.requests, freeDiskBytes, blameFile);
+  const advice = new SpaceAdvice(member, limits);
   const keepSpace = async (): Promise<void> => {
     if (!mayMaintain(member)) return;
     try {
@@ -55,20 +65,19 @@ export function maintenanceJobs(
   };
   // Returns true while compaction must pause for an urgent defragmentation. The pause includes any wait for a leader,
   // and ends when the defragmentation finishes, even if it fails.
-  const mustPauseCompaction = (): boolean => {
+  const pausesCompaction = (): boolean => {
     guard.prepareSpan();
     keepReserve();
     return defragmentation.isUrgent() && !mustPreserveFiles(member);
   };
   const startKeepingReserve = (): void => {
-    member.compactions.mustWait = mustPauseCompaction;
     // Check the file's size against the reserve after every apply. Other members admit writes based on their own file
     // sizes, not this member's.
     member.onApplied.add(keepReserve);
   };
   const every = (periodMs: number, failureMessage: string, run: () => Promise<void>): Job =>
     periodicJob(member, { periodMs, failureMessage }, run);
-  return [
+  const jobs = jobGroup(
     { start: () => void member.onApplied.add(() => alarm.observe()), stop: () => alarm.idle },
     timerJob(member.clock, { periodMs: SPACE_CHECK_MS, runsAtStart: true }, () => rescue.sample()),
     { start: () => void member.onApplied.add(() => guard.inform()), stop: () => blameFile.idle },
@@ -77,8 +86,8 @@ export function maintenanceJobs(
     every(SPACE_CHECK_MS, "failed to measure the free disk space", () => guard.measureDisk()),
     every(SPACE_CHECK_MS, "automatic maintenance failed", keepSpace),
     timerJob(member.clock, { periodMs: ADVICE_CHECK_MS }, () => advice.check()),
-    every(member.config.compactHashCheckTimeMs, "failed to compare compaction hashes", () => hashes.check()),
-  ];
+  );
+  return { ...jobs, pausesCompaction, claimAlarm: () => alarm.claim() };
 }
 
 /**

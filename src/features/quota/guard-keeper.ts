@@ -11,6 +11,7 @@ import type { Member } from "../../etcd/member/member.ts";
 import type { PeerRequests } from "../../etcd/member/peer-transport.ts";
 import type { BlameFile } from "./blame-file.ts";
 import { ImplementationProbe } from "./implementation-probe.ts";
+import type { Limits } from "./limits.ts";
 import type { GuardConditions, QuotaGuard } from "./rules/quota-guard.ts";
 
 /**
@@ -23,6 +24,7 @@ type GuardHost = Pick<Member, "clock" | "logger" | "config" | "memberId" | "stat
 
 export class GuardKeeper {
   readonly #member: GuardHost;
+  readonly #limits: Limits;
   readonly #probe: ImplementationProbe;
   readonly #freeDiskBytes: () => Promise<number>;
   #conditions: GuardConditions = { diskBytes: Number.POSITIVE_INFINITY, hasForeignMember: false };
@@ -33,7 +35,14 @@ export class GuardKeeper {
   /** The names of the rejected resources that were last logged. Undefined while the guard rejects nothing. */
   #logged: readonly string[] | undefined = undefined;
 
-  constructor(member: GuardHost, requests: PeerRequests, freeDiskBytes: () => Promise<number>, blameFile: BlameFile) {
+  constructor(
+    member: GuardHost,
+    limits: Limits,
+    requests: PeerRequests,
+    freeDiskBytes: () => Promise<number>,
+    blameFile: BlameFile,
+  ) {
+    this.#limits = limits;
     this.#blameFile = blameFile;
     this.#member = member;
     this.#probe = new ImplementationProbe(member, requests);
@@ -45,7 +54,7 @@ export class GuardKeeper {
    * a leader's snapshot creates a new guard.
    */
   inform(): void {
-    const guard = this.#member.state.admission?.guard;
+    const guard = this.#limits.guard;
     if (guard === undefined) return;
     guard.conditions = this.#conditions;
     const { blame } = this.#blameFile;
@@ -61,17 +70,17 @@ export class GuardKeeper {
    * first, because it sets the limit on the batch size.
    */
   prepareSpan(): void {
-    const { clock, state } = this.#member;
-    const guard = state.admission?.guard;
+    const { clock } = this.#member;
+    const guard = this.#limits.guard;
     if (guard === undefined) return;
     if (this.#reviewed.has(guard)) guard.prepare(0, clock.now());
     else this.review();
   }
 
   review(): void {
-    const { clock, state } = this.#member;
-    state.trend.sample(clock.now());
-    const guard = state.admission?.guard;
+    const { clock } = this.#member;
+    this.#limits.trend.sample(clock.now());
+    const guard = this.#limits.guard;
     if (guard === undefined) return;
     this.inform();
     if (guard.applies) this.#probeMembers();
@@ -83,9 +92,9 @@ export class GuardKeeper {
 
   async measureDisk(): Promise<void> {
     const { config, logger, state } = this.#member;
-    const { backend, quota, admission } = state;
+    const { backend, quota } = state;
     // Do not measure the free disk space during a defragmentation, whose new file takes disk space only temporarily.
-    if (admission?.guard?.applies !== true || backend.defragmentsInFlight > 0) return;
+    if (this.#limits.guard?.applies !== true || backend.defragmentsInFlight > 0) return;
     const freeBytes = await this.#freeDiskBytes();
     if (backend.defragmentsInFlight > 0) return;
     const spareBytes = SPARE_WAL_SEGMENTS * (config.walSegmentBytes ?? SEGMENT_BYTES);
@@ -107,7 +116,7 @@ export class GuardKeeper {
   }
 
   #judgeMembers(): void {
-    const guard = this.#member.state.admission!.guard!;
+    const guard = this.#limits.guard!;
     // A member that may be Go etcd turns the guard off, because Go etcd does not accept a database above the quota.
     // While the guard is rejecting writes, the file is already above the quota, so only a member known to be Go etcd
     // counts, and not one that has never responded.

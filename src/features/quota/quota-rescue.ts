@@ -2,6 +2,7 @@
  * Recovers from a full quota, which has either raised this member's NOSPACE alarm or made the quota guard reject
  * writes. It compacts if --rescue-compaction allows that, and clears the alarm once there is enough free space.
  */
+
 import { EtcdError } from "../../base/errors/etcd-error.ts";
 import { goDurationTextMs } from "../../base/go/go-duration.ts";
 import { AlarmAction, AlarmRequest, AlarmType, CompactionRequest } from "../../base/proto/generated/rpc.ts";
@@ -9,6 +10,7 @@ import type { Member } from "../../etcd/member/member.ts";
 import { RequestField } from "../../etcd/state/apply/raft-request.ts";
 import type { ResourceUsage } from "../../etcd/state/usage/resource-usage.ts";
 import { RevisionAges } from "../../etcd/state/usage/revision-ages.ts";
+import type { Limits } from "./limits.ts";
 import type { QuotaAlarm } from "./quota-alarm.ts";
 import { ALARM_MS_MIN, mayClearAlarm, needsCompaction, needsRescueCompaction } from "./rules/space-policy.ts";
 import { countedUsage, isCompactedByKubernetes } from "./space-usage.ts";
@@ -22,6 +24,7 @@ type RescueHost = Pick<
 
 export class QuotaRescue {
   readonly #member: RescueHost;
+  readonly #limits: Limits;
   readonly #alarm: QuotaAlarm;
   readonly #ages: RevisionAges;
   /**
@@ -32,7 +35,8 @@ export class QuotaRescue {
   #history: { readonly usage: ResourceUsage; readonly ages: RevisionAges } | undefined;
   #compactedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(member: RescueHost, alarm: QuotaAlarm) {
+  constructor(member: RescueHost, limits: Limits, alarm: QuotaAlarm) {
+    this.#limits = limits;
     this.#member = member;
     this.#alarm = alarm;
     this.#ages = new RevisionAges(member.config.rescueCompactionRetentionMs);
@@ -49,8 +53,8 @@ export class QuotaRescue {
 
   #relievesRestriction(): boolean {
     const { state } = this.#member;
-    if (state.admission?.guard?.isRestricting !== true || this.#history?.usage !== state.store.usage) return false;
-    const usage = countedUsage(state);
+    if (this.#limits.guard?.isRestricting !== true || this.#history?.usage !== state.store.usage) return false;
+    const usage = countedUsage(state, this.#limits.guard);
     return (
       needsCompaction(usage) &&
       needsRescueCompaction(usage, this.#history.ages.expiredRevision - state.store.usage.droppedBytes)
@@ -61,7 +65,9 @@ export class QuotaRescue {
     const { clock, config, logger, metrics, state } = this.#member;
     const revision = this.#ages.expiredRevision;
     const isDue =
-      this.#alarm.raisedMs === undefined ? this.#relievesRestriction() : needsCompaction(countedUsage(state));
+      this.#alarm.raisedMs === undefined
+        ? this.#relievesRestriction()
+        : needsCompaction(countedUsage(state, this.#limits.guard));
     if (!isDue) return;
     if (revision <= Math.max(1, state.store.compactRevision) || state.store.compaction !== undefined) return;
     const permission = this.#compactionPermission();
@@ -111,7 +117,7 @@ export class QuotaRescue {
     const { clock, state } = this.#member;
     const { raisedMs } = this.#alarm;
     if (raisedMs === undefined || clock.now() - raisedMs < ALARM_MS_MIN) return false;
-    return mayClearAlarm(countedUsage(state), state.admission?.guard?.reserveBytes ?? 0);
+    return mayClearAlarm(countedUsage(state, this.#limits.guard), this.#limits.guard?.reserveBytes ?? 0);
   }
 
   #propose(field: RequestField, request: Uint8Array): Promise<unknown> {

@@ -16,6 +16,7 @@ import { OTHER_RESOURCES, type Resource } from "../../etcd/state/usage/resource-
 import type { GrpcMethod } from "../../wire/grpc/server-call.ts";
 import { clientUrlsOf, requiresClientCertificates } from "../../wire/tls/unused-protection.ts";
 import { guardOffReason, mayRescueByCompaction } from "./guard-status.ts";
+import type { Limits } from "./limits.ts";
 import type { PrefixQuota } from "./rules/prefix-quota.ts";
 import type { QuotaGuard } from "./rules/quota-guard.ts";
 import { countedUsage } from "./space-usage.ts";
@@ -33,12 +34,13 @@ const STANDARD_ROOT = /^\/(registry|kubernetes\.io|openshift\.io)\//;
 type MeasuredMember = Pick<Member, "clock" | "config" | "state" | "follower">;
 /** Who reads the metrics: an administrator, or whoever is admitted at these URLs. */
 type Readers = "root" | readonly GoUrl[];
-type ResourceMetricsHost = MeasuredMember & { readonly readers: Readers };
+type ResourceMetricsHost = MeasuredMember & { readonly limits: Limits; readonly readers: Readers };
 
-export function resourceFamilies(f: MetricFamilies, measured: MeasuredMember, readers: Readers): void {
+export function resourceFamilies(f: MetricFamilies, measured: MeasuredMember, limits: Limits, readers: Readers): void {
   const member = {
     clock: measured.clock,
     config: measured.config,
+    limits,
     readers,
     // Both change while the member runs.
     get state() {
@@ -54,17 +56,21 @@ export function resourceFamilies(f: MetricFamilies, measured: MeasuredMember, re
 }
 
 /** Returns the RPC through which an administrator reads these metrics with no resource names hidden. */
-export function resourceMetricsMethod(gate: CallGate, member: MeasuredMember): [path: string, method: GrpcMethod] {
+export function resourceMetricsMethod(
+  gate: CallGate,
+  member: MeasuredMember,
+  limits: Limits,
+): [path: string, method: GrpcMethod] {
   return unaryMethod(gate, { ...RESOURCE_METRICS, learnerMay: true }, (_request, identity) => {
     gate.requireAdmin(identity);
-    return SnapshotResponse.create({ blob: utf8(resourceMetricsForRoot(member)) });
+    return SnapshotResponse.create({ blob: utf8(resourceMetricsForRoot(member, limits)) });
   });
 }
 
 /** Renders the resource metrics in Prometheus text format, with no resource names hidden. */
-function resourceMetricsForRoot(member: MeasuredMember): string {
+function resourceMetricsForRoot(member: MeasuredMember, limits: Limits): string {
   const families = new MetricFamilies();
-  resourceFamilies(families, member, "root");
+  resourceFamilies(families, member, limits, "root");
   return families.text();
 }
 
@@ -93,7 +99,7 @@ function usageFamilies(f: MetricFamilies, member: ResourceMetricsHost): void {
   f.gauge(
     "etcd_ts_resource_growth_bytes_per_second",
     "Growth of a resource's live and history bytes over the last ten minutes. Needs --auto-maintenance.",
-    sums((resource) => member.state.trend.bytesPerSecond(resource, member.clock.now())),
+    sums((resource) => member.limits.trend.bytesPerSecond(resource, member.clock.now())),
   );
   f.gauge(
     "etcd_ts_resource_names_hidden",
@@ -101,7 +107,7 @@ function usageFamilies(f: MetricFamilies, member: ResourceMetricsHost): void {
     () =>
       Number(
         member.state.store.usage.resources().some(({ prefix }) => prefix && !mayName(member, { prefix })) ||
-          (member.state.admission?.prefixQuotas ?? []).some((quota) => !mayNameQuota(member, quota)),
+          (member.limits.admission?.prefixQuotas ?? []).some((quota) => !mayNameQuota(member, quota)),
       ),
   );
   f.gauge(
@@ -120,7 +126,10 @@ function guardFamilies(f: MetricFamilies, member: ResourceMetricsHost): void {
     "etcd_ts_quota_forecast_seconds",
     "Time until the data in use reaches the quota, by the resource that grows fastest. Absent without growth.",
     () => {
-      const forecast = member.state.trend.forecast(countedUsage(member.state), member.clock.now());
+      const forecast = member.limits.trend.forecast(
+        countedUsage(member.state, member.limits.guard),
+        member.clock.now(),
+      );
       if (forecast === undefined) return [];
       const resource = mayName(member, forecast.resource) ? forecast.resource.name : OTHER_RESOURCES;
       return [{ labels: { resource }, value: Math.round(forecast.seconds) }];
@@ -129,10 +138,10 @@ function guardFamilies(f: MetricFamilies, member: ResourceMetricsHost): void {
   f.gauge(
     "etcd_ts_quota_reserve_bytes",
     "How far the database may grow beyond its quota; 0 while the quota guard is off.",
-    () => member.state.admission?.guard?.reserveBytes ?? 0,
+    () => member.limits.guard?.reserveBytes ?? 0,
   );
   f.gauge("etcd_ts_quota_guard_off", "1, with the reason, while the quota guard is off. Absent otherwise.", () => {
-    const reason = guardOffReason(member);
+    const reason = guardOffReason(member.config, member.limits.guard);
     return reason === undefined ? [] : [{ labels: { reason }, value: 1 }];
   });
   f.gauge(
@@ -155,20 +164,20 @@ function guardFamilies(f: MetricFamilies, member: ResourceMetricsHost): void {
     "1 for each refused resource that is blamed for its size alone, not for growth that the member has seen.",
     () =>
       samplesOf(
-        refusedResources(member).filter((each) => member.state.admission!.guard!.blamesBySize(each)),
+        refusedResources(member).filter((each) => member.limits.guard!.blamesBySize(each)),
         () => 1,
       ),
   );
   f.counter(
     "etcd_ts_quota_refused_writes_total",
     "Writes that the quota guard has refused.",
-    () => member.state.admission?.guard?.refusedWrites ?? 0,
+    () => member.limits.guard?.refusedWrites ?? 0,
   );
 }
 
 function prefixQuotaFamilies(f: MetricFamilies, member: ResourceMetricsHost): void {
   const each = (read: (quota: PrefixQuota) => number) => (): Sample[] =>
-    (member.state.admission?.prefixQuotas ?? []).map((quota, i) => ({
+    (member.limits.admission?.prefixQuotas ?? []).map((quota, i) => ({
       labels: { prefix: mayNameQuota(member, quota) ? quota.name : `(quota ${i + 1})` },
       value: read(quota),
     }));
@@ -194,7 +203,8 @@ function samplesOf(resources: Iterable<Resource>, read: (resource: Resource) => 
 }
 
 function namedResources(member: ResourceMetricsHost): Set<Resource> {
-  const { store, trend } = member.state;
+  const { store } = member.state;
+  const { trend } = member.limits;
   const all = store.usage.resources().filter((resource) => mayName(member, resource));
   const top = (count: number, read: (resource: Resource) => number): Resource[] =>
     all
@@ -215,8 +225,8 @@ function namedResources(member: ResourceMetricsHost): Set<Resource> {
  * Returns the quota guard if it can reject writes. The guard of a standby cannot: a standby copies every resource, and
  * uses its guard only for the reserve above the quota.
  */
-function refusingGuard({ follower, state }: ResourceMetricsHost): QuotaGuard | undefined {
-  return follower === undefined ? state.admission?.guard : undefined;
+function refusingGuard({ follower, limits }: ResourceMetricsHost): QuotaGuard | undefined {
+  return follower === undefined ? limits.guard : undefined;
 }
 
 function refusedResources(member: ResourceMetricsHost): Resource[] {

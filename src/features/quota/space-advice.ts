@@ -2,11 +2,13 @@
  * Warns about space problems that automatic maintenance cannot fix: too many live keys, history that is never
  * compacted, and NOSPACE alarms that remain raised.
  */
+
 import { idHex } from "../../base/bytes.ts";
 import { AlarmType } from "../../base/proto/generated/rpc.ts";
 import { humanBytes } from "../../base/text/human-bytes.ts";
 import type { Member } from "../../etcd/member/member.ts";
 import type { Resource } from "../../etcd/state/usage/resource-usage.ts";
+import type { Limits } from "./limits.ts";
 import { needsAdvice } from "./rules/space-policy.ts";
 import { countedUsage, isCompactedByKubernetes } from "./space-usage.ts";
 
@@ -24,13 +26,15 @@ type AdviceHost = Pick<Member, "clock" | "logger" | "config" | "state" | "follow
 
 export class SpaceAdvice {
   readonly #member: AdviceHost;
+  readonly #limits: Limits;
   #measured: { readonly atMs: number; readonly wasAlarmed: boolean } = {
     atMs: Number.NEGATIVE_INFINITY,
     wasAlarmed: false,
   };
   #alarmWarningMs: number | undefined;
 
-  constructor(member: AdviceHost) {
+  constructor(member: AdviceHost, limits: Limits) {
+    this.#limits = limits;
     this.#member = member;
   }
 
@@ -40,7 +44,7 @@ export class SpaceAdvice {
     const isAlarmed = state.alarms.isRaised(AlarmType.NOSPACE);
     const repeatMs = isAlarmed && !this.#measured.wasAlarmed ? ALARM_REPEAT_MS : REPEAT_MS;
     if (clock.now() - this.#measured.atMs < repeatMs) return;
-    if (!needsAdvice(countedUsage(state)) || state.store.compaction !== undefined) return;
+    if (!needsAdvice(countedUsage(state, this.#limits.guard)) || state.store.compaction !== undefined) return;
     this.#measured = { atMs: clock.now(), wasAlarmed: isAlarmed };
     this.#warnOfUsage();
   }

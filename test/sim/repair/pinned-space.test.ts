@@ -1,4 +1,5 @@
 /** The pages that a snapshot of the database keeps from reuse neither reach the quota nor fill the disk. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { AlarmType } from "../../../src/base/proto/generated/rpc.ts";
@@ -7,7 +8,7 @@ import type { SimulatedNode } from "../node.ts";
 import { supervise } from "../scenario.ts";
 import { compact, requestPut } from "../serving-cluster.ts";
 import { RepairCluster } from "./repair-cluster.ts";
-import { stateOf } from "./runaway-cluster.ts";
+import { guardOf, stateOf } from "./runaway-cluster.ts";
 
 const QUOTA_BYTES = 1_000_000;
 /** These keys take 70% of the quota. */
@@ -44,7 +45,7 @@ async function rewrite(cluster: RepairCluster, node: SimulatedNode): Promise<voi
 
 function assertUnrestricted(node: SimulatedNode): void {
   assert.ok(!stateOf(node).alarms.isRaised(AlarmType.NOSPACE), "NOSPACE is raised");
-  assert.notEqual(stateOf(node).admission?.guard?.isRestricting, true, "the guard refuses writes");
+  assert.notEqual(guardOf(node)?.isRestricting, true, "the guard refuses writes");
 }
 
 /** Begins a snapshot download and stalls it. The returned function reads the rest. */
@@ -87,7 +88,7 @@ test("a file that a snapshot took past the quota raises no alarm: not then, afte
 
 test("the quota guard refuses nothing for a snapshot", () =>
   simulate({ autoMaintenance: true, quotaGuard: "always" }, async (cluster, node) => {
-    assert.ok(stateOf(node).admission!.guard!.reserveBytes > 0);
+    assert.ok(guardOf(node)!.reserveBytes > 0);
     const finish = await stalledSnapshot(cluster, node);
     await rewrite(cluster, node);
     assert.ok(stateOf(node).backend.sizeBytes > 1.3 * QUOTA_BYTES);

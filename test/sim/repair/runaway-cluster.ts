@@ -2,6 +2,7 @@
  * A simulated cluster with a small quota and the clients of a Kubernetes control plane. Includes the steps to recover
  * from a "runaway": a resource that grows without limit.
  */
+
 import assert from "node:assert/strict";
 import { utf8 } from "../../../src/base/bytes.ts";
 import {
@@ -15,6 +16,8 @@ import { BoltFile } from "../../../src/etcd/disk/bolt/bolt-file.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../../src/etcd/member/config/default-config.ts";
 import type { MemberConfig } from "../../../src/etcd/member/config/member-config.ts";
 import type { MemberState } from "../../../src/etcd/member/member-state.ts";
+import type { QuotaPolicy } from "../../../src/features/quota/feature.ts";
+import type { QuotaGuard } from "../../../src/features/quota/rules/quota-guard.ts";
 import type { UnaryMethod } from "../../../src/wire/grpc/server-call.ts";
 import { FakeCall } from "../../support/fake-call.ts";
 import { assertUsageEqualsScan } from "../../support/usage-scan.ts";
@@ -37,7 +40,7 @@ export const TWO_RUNAWAYS: string[] = [WIDGETS, "/registry/secrets/"];
 export const NO_RESCUE = { rescueCompaction: "never" } as const;
 
 export const stateOf = (node: SimulatedNode): MemberState => node.running!.member.state;
-const isRestricting = (node: SimulatedNode): boolean => stateOf(node).admission!.guard!.isRestricting;
+const isRestricting = (node: SimulatedNode): boolean => guardOf(node)!.isRestricting;
 export const logged = (cluster: RepairCluster, text: string): RepairCluster["log"]["lines"] =>
   cluster.log.lines.filter(({ message }) => message.includes(text));
 
@@ -225,4 +228,8 @@ export async function requireConsistent(cluster: RepairCluster): Promise<void> {
   const hashes = await cluster.await(hashing, MINUTE_MS, "the hashes");
   assert.equal(new Set(hashes.map(({ hash }) => hash)).size, 1);
   assert.deepEqual(logged(cluster, "hashes differ"), []);
+}
+
+export function guardOf(node: SimulatedNode): QuotaGuard | undefined {
+  return (node.running!.member.features.space as QuotaPolicy).limits.guard;
 }

@@ -1,4 +1,5 @@
 /** A runaway beside static data that takes most of the quota, with restarts. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { SimulatedNode } from "../node.ts";
@@ -6,6 +7,7 @@ import { settled } from "../serving-cluster.ts";
 import {
   assertWithinReserve,
   deleteWidgets,
+  guardOf,
   logged,
   MINUTE_MS,
   OBJECT_BYTES,
@@ -71,7 +73,7 @@ test("a restriction stays in force on a restarted member while another is down",
       for (const node of [restarted, absent]) cluster.crash(node, false);
       cluster.start(restarted);
       await cluster.run(1.5 * MINUTE_MS);
-      const guard = stateOf(restarted).admission!.guard!;
+      const guard = guardOf(restarted)!;
       assert.equal(guard.reserveBytes, QUOTA_BYTES / 4);
       assert.deepEqual(
         guard.culprits.map((each) => [each.name, guard.blamesBySize(each)]),

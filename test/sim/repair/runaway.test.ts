@@ -2,6 +2,7 @@
  * The quota guard, through the gRPC handlers and with its real timings. SIM_SEED and SIM_SEEDS choose the runs under
  * faults.
  */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { AlarmType } from "../../../src/base/proto/generated/rpc.ts";
@@ -16,6 +17,7 @@ import {
   compactOnce,
   deleteWidgets,
   fillWithLargeObjects,
+  guardOf,
   LARGE_OBJECT_BYTES,
   logged,
   MINUTE_MS,
@@ -207,7 +209,7 @@ test("a member that is down from the start counts as etcd after a minute, until 
   simulate(
     async (cluster) => {
       const [restarted, absent] = cluster.nodes as [SimulatedNode, SimulatedNode];
-      const reserveBytes = (): number => stateOf(restarted).admission!.guard!.reserveBytes;
+      const reserveBytes = (): number => guardOf(restarted)!.reserveBytes;
       await settled(cluster);
       for (const node of [restarted, absent]) cluster.crash(node, false);
       cluster.start(restarted);

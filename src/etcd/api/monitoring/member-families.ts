@@ -6,7 +6,6 @@
 import { idHex } from "../../../base/bytes.ts";
 import type { CatchUp } from "../../../base/catch-up.ts";
 import { MetricFamilies, type Sample } from "../../../base/metric-families.ts";
-import { resourceFamilies } from "../../../features/quota/resource-families.ts";
 import { followFamilies } from "../../../features/standby/follow-families.ts";
 import { recentRepairs } from "../../../recovery/rules/repair-plan.ts";
 import type { TransportMetrics } from "../../../wire/server/transport-metrics.ts";
@@ -50,7 +49,6 @@ export function memberMetricFamilies(running: MonitoredMember, sources: MetricSo
   maintenanceFamilies(families, running.member.metrics.maintenance);
   adviceFamilies(families, running.member.metrics.maintenance, running.member.config.configFile);
   damageFamilies(families, running.member);
-  resourceFamilies(families, running.member, clientUrlsOf(running.member.config));
   followFamilies(families, running.member);
   v2Families(families);
   grpcFamilies(families, sources.transport);
@@ -70,7 +68,6 @@ const SETTINGS_LABELS = ["url", "urls", "path", "exceptions", "new_user"];
 /** Derives the metrics of --listen-metrics-urls, whose readers may have none of the clients' credentials. */
 export function metricsPortFamilies(ofClientPort: MetricFamilies, { member }: MonitoredMember): MetricFamilies {
   const families = ofClientPort.withoutLabels([]);
-  resourceFamilies(families, member, member.config.listenMetricsUrls);
   member.features.metrics(families, member.config.listenMetricsUrls);
   return families.withoutLabels(SETTINGS_LABELS);
 }

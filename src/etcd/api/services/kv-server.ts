@@ -17,7 +17,6 @@ import {
   RequestOp,
   TxnRequest,
 } from "../../../base/proto/generated/rpc.ts";
-import { WriteAdmission } from "../../../features/quota/write-admission.ts";
 import type { StandbyHost } from "../../../features/standby/standby-calls.ts";
 import { refuseHealthRead } from "../../../features/standby/standby-calls.ts";
 import type { ServerCall } from "../../../wire/grpc/server-call.ts";
@@ -76,7 +75,6 @@ type KvHost = AlarmHost &
 
 export class MemberKvServer implements KvServer {
   readonly txnOpsMax: number;
-  readonly admission: WriteAdmission;
   readonly #member: KvHost;
   /** The time budget for reads that are served in one step. They do not queue up with the chunks of streamed reads. */
   readonly #reads: TurnBudget;
@@ -89,7 +87,6 @@ export class MemberKvServer implements KvServer {
 
   constructor(member: KvHost) {
     this.#member = member;
-    this.admission = new WriteAdmission(member);
     this.#reads = new TurnBudget(member.clock, READS_MS_MIN);
     this.#overtaking = new TurnBudget(member.clock);
     this.#longReads = new LongJobs(member.clock);
@@ -134,11 +131,17 @@ export class MemberKvServer implements KvServer {
   #propose(field: RequestField, request: Uint8Array, identity: AuthInfo | undefined, waiting: WaitingCall): void {
     const { proposer, state } = this.#member;
     const canonical = canonicalRequest(field, request);
-    this.admission.admit(field, canonical, identity);
+    this.admitWrite(field, canonical, identity);
     const isAtRisk = field === RequestField.Txn && mayDropRanges(state.cluster.version);
     if (isAtRisk && needsPrecheck(this, identity, TxnRequest.decode(canonical)))
       this.#proposeAfterPrecheck(new Uint8Array(canonical), identity, waiting);
     else proposer.propose(field, canonical, identity, waiting);
+  }
+
+  /** Throws an EtcdError if a feature refuses the encoded write. */
+  admitWrite(field: RequestField, request: Uint8Array, identity: AuthInfo | undefined): void {
+    const refusal = this.#member.features.refuseWrite(field, request, identity);
+    if (refusal !== undefined) throw refusal;
   }
 
   #proposeAfterPrecheck(txn: Uint8Array, identity: AuthInfo | undefined, waiting: WaitingCall): void {
@@ -207,7 +210,7 @@ export class MemberKvServer implements KvServer {
   }
 
   hasSpaceForTxn(request: TxnRequest): boolean {
-    return fits(this.#member, txnCostBytes(request)) || this.admission.willRefuse(request);
+    return fits(this.#member, txnCostBytes(request)) || this.#member.features.space.willRefuse(request);
   }
 
   noSpaceRefusal(): Promise<EtcdError> {

@@ -57,7 +57,7 @@ export class MemberLocalKv implements LocalKv {
     checkTxnRequest(request, this.#kv.txnOpsMax);
     if (!this.#kv.hasSpaceForTxn(request)) throw await this.#kv.noSpaceRefusal();
     const encoded = TxnRequest.encode(request);
-    this.#kv.admission.admit(RequestField.Txn, encoded, identity);
+    this.#kv.admitWrite(RequestField.Txn, encoded, identity);
     const { response } = await this.#member.proposer.request(RequestField.Txn, encoded, {
       identity,
       span,

@@ -5,14 +5,12 @@
 
 import { type EtcdError, etcdError } from "../../../base/errors/etcd-error.ts";
 import { AlarmAction, type AlarmMember, AlarmRequest, AlarmType } from "../../../base/proto/generated/rpc.ts";
-import { GUARD_OFF } from "../../../base/text/quota-guard-off.ts";
-import { guardOffReason } from "../../../features/quota/guard-status.ts";
 import { countedBytes } from "../../state/apply/quota-cost.ts";
 import { RequestField } from "../../state/apply/raft-request.ts";
 import type { MemberHost } from "../member-host.ts";
 
 type SpaceHost = Pick<MemberHost, "memberId" | "outOfSpace" | "state">;
-export type AlarmHost = Pick<MemberHost, "config" | "logger" | "memberId" | "proposer" | "quotaAlarm" | "state">;
+export type AlarmHost = Pick<MemberHost, "config" | "features" | "logger" | "memberId" | "proposer" | "state">;
 
 /**
  * Returns true if a write that adds up to `costBytes` fits the quota. Checked before proposing. On a full disk, only
@@ -56,9 +54,6 @@ export function raiseNoSpace(member: AlarmHost, then: () => void): void {
       "quota-size-bytes": quota.bytesMax,
       error: "etcdserver: no space",
     });
-    const reason = guardOffReason(member);
-    if (reason !== undefined)
-      member.logger.warn("the quota guard is off, so all writes are refused", { reason: GUARD_OFF[reason] });
     const { sizeBytes, sizeInUseBytes: inUseBytes } = backend;
     if (countedBytes(backend) > backend.dataBytes)
       member.logger.warn(
@@ -76,6 +71,7 @@ export function raiseNoSpace(member: AlarmHost, then: () => void): void {
   });
   const propose = (): void =>
     member.proposer.propose(RequestField.Alarm, request, member.state.auth.rootInfo(), { settle: then });
-  if (member.quotaAlarm === undefined) propose();
-  else void member.quotaAlarm.claim().then(propose);
+  const before = member.features.space.beforeAlarm();
+  if (before === undefined) propose();
+  else void before.then(propose);
 }

@@ -1,4 +1,5 @@
 /** Parses `--prefix-quota`. */
+import { assert } from "../../../base/assert.ts";
 import { latin1, utf8 } from "../../../base/bytes.ts";
 import { parseSize } from "../../../base/text/quantities.ts";
 import { terminalText } from "../../../base/text/terminal-text.ts";
@@ -59,4 +60,11 @@ function prefixMistake(prefix: string): string | undefined {
   if (/\*\/?$/.test(prefix))
     return 'has a "*", which is no wildcard here; remove it, as a prefix covers all keys under it';
   return undefined;
+}
+
+/** The limits of settings that have been validated. */
+export function prefixLimits({ prefixQuota }: { readonly prefixQuota: readonly string[] }): readonly PrefixLimit[] {
+  const parsed = parsePrefixLimits(prefixQuota);
+  assert(parsed.ok, "--prefix-quota was checked before the start");
+  return parsed.limits;
 }

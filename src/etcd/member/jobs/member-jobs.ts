@@ -1,6 +1,5 @@
 import { failedReadJob } from "../../../features/integrity/failed-read-job.ts";
 import { scrubberJob } from "../../../features/integrity/scrubber.ts";
-import { RootFinder } from "../../../features/quota/root-finder.ts";
 import { LEASE_TICK_MS } from "../../state/lease/lease-clock.ts";
 import { MONITOR_VERSION_INTERVAL_MS } from "../../state/version/version-monitor.ts";
 import type { Member } from "../member.ts";
@@ -38,7 +37,6 @@ export function memberJobs(
       ? timerJob(clock, { periodMs: config.downgradeCheckTimeMs }, () => versions.checkDowngrade())
       : undefined,
     autoCompactionOf(member),
-    new RootFinder(member),
     memoryWatch(member),
     catchUpWatch(member),
     scrubberJob(member, wal),

@@ -43,6 +43,7 @@ export class CompactionRunner {
   readonly #batchLimit: number;
   readonly #sleepMs: number;
   readonly #freeDiskSpace: () => Promise<boolean>;
+  readonly #mustWait: (() => boolean) | undefined;
   readonly #watchers: LaggingWatchers | undefined;
   /** The histogram etcd_debugging_mvcc_db_compaction_pause_duration_milliseconds. */
   readonly pauseMs: Histogram = new Histogram(exponentialBounds(1, 2, 13));
@@ -52,11 +53,6 @@ export class CompactionRunner {
   readonly indexPauseMs: Histogram = new Histogram(exponentialBounds(0.5, 2, 14));
   keysTotal = 0;
   lastUnixSeconds = 0;
-  /**
-   * The compaction pauses while this returns true. It is checked before each key range is scanned, when all deletions
-   * so far are committed and no reader is pinned.
-   */
-  mustWait: () => boolean = () => false;
   /** The number of clients that wait for a compaction to finish. The Compact handler updates it. */
   awaiting: number = 0;
   #stopped = false;
@@ -77,12 +73,15 @@ export class CompactionRunner {
     /** Called when the disk is full, to free space. Resolves to true if any file was removed. */
     freeDiskSpace(): Promise<boolean>;
     watchers?: LaggingWatchers;
+    /** The compaction pauses while this returns true. See `SpacePolicy.pausesCompaction()`. */
+    mustWait?: () => boolean;
   }) {
     this.#clock = options.clock;
     this.#logger = options.logger;
     this.#batchLimit = options.config.compactionBatchLimit;
     this.#sleepMs = options.config.compactionSleepIntervalMs;
     this.#freeDiskSpace = options.freeDiskSpace;
+    this.#mustWait = options.mustWait;
     this.#watchers = options.watchers;
     this.#pauses = new Pauses(options.clock);
   }
@@ -147,7 +146,7 @@ export class CompactionRunner {
     let next: Uint8Array | undefined = EMPTY_BYTES;
     while (next !== undefined) {
       await this.#commit(backend);
-      while (!this.#isAborted(backend) && this.mustWait()) await this.#pause(backend, WAIT_MS);
+      while (!this.#isAborted(backend) && this.#mustWait?.()) await this.#pause(backend, WAIT_MS);
       if (this.#isAborted(backend)) return;
       const reader = backend.pinCommitted();
       const endMs = this.#clock.now() + READER_MS_MAX;
