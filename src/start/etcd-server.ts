@@ -40,7 +40,7 @@ import {
   requireSeparate,
 } from "./listeners/listeners.ts";
 import { peerPortWarning } from "./listeners/peer-port-warning.ts";
-import { warnOfStalePeerUrls } from "./listeners/peer-url-warning.ts";
+import { peerUrlMetric, warnOfStalePeerUrls } from "./listeners/peer-url-warning.ts";
 import { createPeers, peerDialer } from "./listeners/peers.ts";
 import { type EtcdServer, MemberLoop, type MemberRun } from "./member-loop.ts";
 import { nodeRepairEnvironment } from "./repair/node-repair.ts";
@@ -84,7 +84,16 @@ export async function startEtcdServer(settings: ServerConfig, machine: Platform)
     const tickets = new DatabaseTickets();
     const mayRestart = [...config.listenClientUrls, ...config.listenClientHttpUrls].every(({ port }) => port !== "0");
     const launch = (plan: LaunchPlan): Promise<MemberRun> =>
-      launchMember(plan, platform, { joinPorts, activityPorts, board, tls, connectionsMax, rootPassword, tickets });
+      launchMember(plan, platform, {
+        joinPorts,
+        activityPorts,
+        board,
+        tls,
+        connectionsMax,
+        rootPassword,
+        tickets,
+        mayRestart,
+      });
     const environment = nodeRepairEnvironment(
       config,
       { ...platform, activity: board },
@@ -108,6 +117,7 @@ interface StartParts {
   readonly connectionsMax: number;
   readonly rootPassword: string | undefined;
   readonly tickets: DatabaseTickets;
+  readonly mayRestart: boolean;
 }
 
 async function launchMember(plan: LaunchPlan, platform: Platform, parts: StartParts): Promise<MemberRun> {
@@ -126,9 +136,9 @@ async function launchMember(plan: LaunchPlan, platform: Platform, parts: StartPa
   const running = await runMember(
     config,
     { cpuWait: cpuWaitReader(), ...platform, clock: turns.clock },
-    { network: plan.network(peers.network), stored, tracer: tracing?.tracer, onEnd },
+    { network: plan.network(peers.network), stored, tracer: tracing?.tracer, onEnd, mayRestart: parts.mayRestart },
   );
-  running.member.features.add(peerPortWarning(running.member));
+  running.member.features.add(peerPortWarning(running.member), peerUrlMetric(running.member));
   const network = peers.attach(running);
   const transports = createTransports(running, network, parts.tickets, {
     connectionsMax,
@@ -249,13 +259,13 @@ class ListeningMember implements MemberRun {
    */
   async #awaitUnlessDiffering(serves: Promise<void>): Promise<void> {
     const { board, rootPassword } = this.#listenerParts;
-    const { member, proof } = this.running;
+    const { member, onObstacle } = this.running;
     const differs = Promise.withResolvers<void>();
-    proof.onObstacle = ({ reason, nextStep }) => {
+    onObstacle.add(({ reason, nextStep }) => {
       board.begin(board.kind ?? "starting", "it is comparing its data with that of the other voters");
       board.block(reason, nextStep);
       if (member.damage.isOutvoted && rootPassword === undefined) differs.resolve();
-    };
+    });
     await Promise.race([serves, differs.promise]);
   }
 

@@ -8,10 +8,12 @@ import type { PeerRequests } from "../etcd/member/peer-transport.ts";
 import { auditFeature } from "../features/audit/feature.ts";
 import { backupFeature } from "../features/backup/feature.ts";
 import { healthFeature } from "../features/health/feature.ts";
+import { integrityFeature } from "../features/integrity/feature.ts";
+import type { ProofParts } from "../features/integrity/state-proof.ts";
 import { quotaFeature } from "../features/quota/feature.ts";
 
 /** All that a feature may ask for beside the member. Each declares the few entries that it uses. */
-export interface FeatureParts extends MemberEnvironment {
+export interface FeatureParts extends MemberEnvironment, Pick<ProofParts, "suspicion" | "onObstacle"> {
   /** The platform as it is. The member's own file system refuses all paths while its files are misplaced. */
   readonly machine: Platform;
   readonly services: MemberServices;
@@ -23,6 +25,7 @@ export interface FeatureParts extends MemberEnvironment {
  * comes last.
  */
 export const FEATURES: readonly ((member: Member, parts: FeatureParts) => Feature | Promise<Feature>)[] = [
+  integrityFeature,
   quotaFeature,
   healthFeature,
   backupFeature,

@@ -22,7 +22,8 @@ import type { LaunchPlan } from "./launch-plan.ts";
 import { fatalDamage } from "./next-step.ts";
 import { stagedPath } from "./repair/database-files.ts";
 import type { RepairEnvironment } from "./repair/repair-environment.ts";
-import { RepairJob, RepairStop } from "./repair/repair-job.ts";
+import type { RepairHistory } from "./repair/repair-job.ts";
+import { RepairJob, RepairStop, repairsMetric } from "./repair/repair-job.ts";
 import type { RunningMember } from "./running-member.ts";
 import { startStep } from "./start-step.ts";
 
@@ -181,13 +182,16 @@ export class MemberLoop implements EtcdServer {
     const { member, walMark } = run.running;
     const { config } = member;
     const repairsItself = config.autoMaintenance && mayRestart;
-    const job = new RepairJob(environment, member, async (damage, method, asidePath) => {
-      member.damage.repairs = await this.#record({ method, damage: damage.message, asidePath });
-      this.#report();
-    });
-    member.damage.repairs = repairs;
-    member.mayRestart = mayRestart && !config.forceNewCluster;
-    member.features.add(repairsItself ? job : undefined);
+    let recorded = repairs;
+    const history: RepairHistory = {
+      list: () => recorded,
+      record: async (damage, method, asidePath) => {
+        recorded = await this.#record({ method, damage: damage.message, asidePath });
+        this.#report();
+      },
+    };
+    const job = new RepairJob(environment, member, history);
+    member.features.add(repairsItself ? job : undefined, repairsMetric(member.clock, history));
     // A starting member may wait for a quorum indefinitely, so `close()` must be able to stop it.
     const abort = (): void => member.end(closing.signal.reason as Error);
     closing.signal.addEventListener("abort", abort);

@@ -28,10 +28,8 @@ import type { MemberEnvironment, Platform } from "../etcd/member/member-environm
 import { type MemberNetwork, NO_NETWORK } from "../etcd/member/member-parts.ts";
 import { MemberMetrics } from "../etcd/member/metrics/member-metrics.ts";
 import { DataDirWatch } from "../etcd/member/upkeep/data-dir-watch.ts";
-import { periodicJob } from "../etcd/member/upkeep/job.ts";
 import { checkV2Keys } from "../etcd/member/v2-check.ts";
-import { HashMonitor } from "../features/integrity/hash-monitor.ts";
-import { StateProof } from "../features/integrity/state-proof.ts";
+import type { Obstacle } from "../features/integrity/proof-obstacle.ts";
 import { followMethods } from "../features/standby/follow-service.ts";
 import type { WithSecondOpinionPolicy } from "../wire/tls/second-opinion-policy.ts";
 import type { Tracer } from "../wire/tracing/tracer.ts";
@@ -46,7 +44,8 @@ export interface RunningMember extends ServingMember, WithSecondOpinionPolicy {
   readonly walMark: WalMarkKeeper;
   /** What this member has seen of its missing peers. */
   readonly absences: Absences;
-  readonly proof: StateProof;
+  /** Called whenever the comparison of its data with its peers' keeps the member from serving. */
+  readonly onObstacle: Set<(obstacle: Obstacle) => void>;
   readonly passwords: PasswordHasher;
   stop(): Promise<void>;
 }
@@ -63,6 +62,8 @@ export async function runMember(
     /** The existing data, from `launch-plan.ts`. Undefined for a first start. */
     stored?: StoredData | undefined;
     onEnd: (reason: Error) => void;
+    /** True if the caller can start the member again in this process. */
+    mayRestart?: boolean;
     /** Creates the tracing spans for work that the member starts by itself. */
     tracer?: Tracer | undefined;
     /** The bcrypt implementation. Defaults to the native addon, loaded from disk. */
@@ -106,7 +107,9 @@ export async function runMember(
   try {
     if (options.stored !== undefined) await checkV2Keys(environment, database.backend, options.stored.log);
     const keeper = tokenKeeper(tokens, passwords);
-    member = new Member({ ...environment, raft, dataDirWatch, tokens: keeper, network, tracer, onEnd }, database);
+    const mayRestart = options.mayRestart === true && !config.forceNewCluster;
+    const parts = { ...environment, raft, dataDirWatch, tokens: keeper, network, tracer, onEnd, mayRestart };
+    member = new Member(parts, database);
     member.features.add(...memberJobs(member, { ...environment, dataDirWatch }));
   } catch (error) {
     tokens.disable();
@@ -122,7 +125,17 @@ export async function runMember(
     endStreams();
     await member.stop();
   };
-  const parts: FeatureParts = { ...environment, machine, services, requests: network.requests };
+  const onObstacle = new Set<(obstacle: Obstacle) => void>();
+  const parts: FeatureParts = {
+    ...environment,
+    machine,
+    services,
+    requests: network.requests,
+    suspicion: options.stored?.proof,
+    onObstacle(obstacle) {
+      for (const listener of onObstacle) listener(obstacle);
+    },
+  };
   try {
     for (const create of FEATURES) member.features.add(await create(member, parts));
   } catch (error) {
@@ -132,11 +145,7 @@ export async function runMember(
   }
   const firstMark = { memberId: raft.memberId, heldIndex: 0, receivedIndex: 0, doubtIndex: 0 };
   const walMark = new WalMarkKeeper({ ...machine, dirs }, member, options.stored ?? { mark: firstMark });
-  const proof = new StateProof(member, { requests: network.requests, corruption, suspicion: options.stored?.proof });
-  member.features.add(corruption, walMark, proof);
-  const hashes = config.autoMaintenance ? new HashMonitor(member, network.requests) : undefined;
-  const hashChecks = { periodMs: config.compactHashCheckTimeMs, failureMessage: "failed to compare compaction hashes" };
-  member.features.add(hashes && periodicJob(member, hashChecks, () => hashes.check()));
+  member.features.add(corruption, walMark);
   const running: RunningMember = {
     ...services,
     methods: member.features.methods(services.methods),
@@ -144,7 +153,7 @@ export async function runMember(
     isRestarted,
     walMark,
     absences: new Absences(),
-    proof,
+    onObstacle,
     passwords,
     secondOpinions: machine.secondOpinions,
     stop: () =>

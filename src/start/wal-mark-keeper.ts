@@ -7,6 +7,7 @@
  */
 
 import { ignoreFileError } from "../base/io/discard.ts";
+import type { Feature } from "../etcd/member/feature.ts";
 import type { Member } from "../etcd/member/member.ts";
 import { type Job, timerJob } from "../etcd/member/upkeep/job.ts";
 import { loadConsistentIndex } from "../etcd/state/apply/consistent-index.ts";
@@ -47,12 +48,11 @@ type MarkedMember = Pick<
   | "node"
   | "onApplied"
   | "raft"
-  | "recordCatchUp"
   | "state"
   | "stored"
 >;
 
-export class WalMarkKeeper implements Job {
+export class WalMarkKeeper implements Feature {
   readonly #location: MarkerLocation;
   readonly #member: MarkedMember;
   readonly #timer: Job;
@@ -99,21 +99,25 @@ export class WalMarkKeeper implements Job {
   }
 
   start(): void {
-    const member = this.#member;
     this.#timer.start();
-    // By now the member has applied an entry that it proposed in this run, so its Raft log has every earlier entry of
-    // the leader.
-    member.recordCatchUp = () => {
-      if (member.isStopping) return undefined;
-      if (this.#mark.doubtIndex > 0) {
-        this.#mark = { ...this.#mark, doubtIndex: 0 };
-        member.logger.info("this member has caught up with the leader, and votes again");
-      }
-      this.#claim = { mark: undefined, timeMs: Number.NEGATIVE_INFINITY };
-      const saved = this.#save(true);
-      // A member that has served must not start in doubt again: it could not vote while another voter is down.
-      return member.node.isInDoubt ? saved : undefined;
-    };
+  }
+
+  /**
+   * Records that the member has caught up. By now it has applied an entry that it proposed in this run, so its Raft log
+   * has every earlier entry of the leader.
+   */
+  async untilReady(): Promise<boolean> {
+    const member = this.#member;
+    if (member.isStopping) return true;
+    if (this.#mark.doubtIndex > 0) {
+      this.#mark = { ...this.#mark, doubtIndex: 0 };
+      member.logger.info("this member has caught up with the leader, and votes again");
+    }
+    this.#claim = { mark: undefined, timeMs: Number.NEGATIVE_INFINITY };
+    const saved = this.#save(true);
+    // A member that has served must not start in doubt again: it could not vote while another voter is down.
+    if (member.node.isInDoubt) await saved;
+    return true;
   }
 
   async stop(): Promise<void> {

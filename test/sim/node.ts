@@ -295,6 +295,7 @@ export class SimulatedNode {
         network,
         stored: plan.stored,
         bcrypt: TOY_BCRYPT,
+        mayRestart: options.ports !== undefined,
         onEnd,
       });
       const open = async (ready: Promise<void>): Promise<void> => {

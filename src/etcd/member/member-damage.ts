@@ -10,8 +10,6 @@ import { DamageError } from "../../base/errors/damage-error.ts";
 import { DifferenceError } from "../../base/errors/damage-refusal.ts";
 import type { Clock } from "../../base/io/clock.ts";
 import type { Logger } from "../../base/io/logger.ts";
-import type { Repair } from "../../recovery/rules/repair-plan.ts";
-import type { SnapshotRefusal } from "../state/corruption/state-summary.ts";
 
 interface DamagedMember {
   readonly clock: Clock;
@@ -23,15 +21,6 @@ interface DamagedMember {
 export class MemberDamage {
   /** Listeners that are called in the turn after damage is found or cleared. */
   readonly onChange: Set<(damage: DamageError | undefined) => void> = new Set();
-  /** The past repairs of this data directory, including those by earlier processes. */
-  repairs: readonly Repair[] = [];
-  /** True while a database that was restored or put in place by hand has not been compared with the voters' yet. */
-  isUnproven = false;
-  /**
-   * Resolves when a starting member has learned what it can about its data before it sends them to `receiver`. The
-   * result is the reason not to send them, if there is one. An outvoted member must not send them either way.
-   */
-  untilCompared: (receiver?: bigint) => Promise<SnapshotRefusal | undefined> = () => Promise.resolve(undefined);
   readonly #member: DamagedMember;
   /**
    * The hash mismatch of each database that was outvoted (a majority of the voters has a different hash), keyed by its
@@ -97,7 +86,6 @@ export class MemberDamage {
 
   /** Records that a starting member has proved its state. */
   endDispute(): void {
-    this.isUnproven = false;
     this.#dispute = undefined;
   }
 

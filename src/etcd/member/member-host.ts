@@ -124,8 +124,6 @@ export interface MemberHost {
 
   /** Known damage of this member's database or WAL. */
   readonly damage: MemberDamage;
-  /** Whether the other voters' disks are intact, so that a damaged member can refer clients to them. */
-  readonly voterDisks: { readonly hasAlternative: boolean };
   /** True while the disk is too full for the WAL or the database. */
   readonly outOfSpace: boolean;
   /** The error for writes while the member's files are removed, moved or replaced. Undefined otherwise. */

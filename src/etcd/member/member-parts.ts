@@ -46,6 +46,11 @@ export interface MemberParts extends MemberEnvironment {
   readonly tokens: TokenKeeper;
   readonly network: MemberNetwork;
   /**
+   * True if the member's owner starts it again after it stops with `SnapshotRestart`, which it does to install a
+   * snapshot with less memory.
+   */
+  readonly mayRestart: boolean;
+  /**
    * Called when the member cannot continue: a disk has failed, or the cluster has removed it
    * ({@link MemberRemovedError}).
    */

@@ -13,7 +13,6 @@ import type { Clock } from "../../base/io/clock.ts";
 import { runAllSteps } from "../../base/io/closing.ts";
 import type { Logger } from "../../base/io/logger.ts";
 import type { Random } from "../../base/io/random.ts";
-import { VoterDisks } from "../../features/integrity/voter-disks.ts";
 import { ClientMemory, UNLIMITED } from "../../wire/socket/client-memory.ts";
 import type { Tracer } from "../../wire/tracing/tracer.ts";
 import { BackendOutOfSpaceError } from "../disk/bolt/errors.ts";
@@ -74,7 +73,6 @@ export class Member implements MemberHost {
   readonly compactions: CompactionRunner;
   readonly defragmentation: Defragmentation;
   readonly damage: MemberDamage;
-  readonly voterDisks: VoterDisks;
   readonly versions: VersionKeeper;
   readonly features: Features;
   readonly peers: PeerTransport;
@@ -83,23 +81,13 @@ export class Member implements MemberHost {
   readonly onAuthChange: Set<() => void>;
   /** True once the cluster has removed this member. Peers may report the removal before it is in this member's log. */
   isRemoved: boolean;
-  /**
-   * True if the member's owner starts it again after it stops with {@link SnapshotRestart}, which it does to install a
-   * snapshot with less memory.
-   */
-  mayRestart: boolean;
+  /** See {@link MemberParts.mayRestart}. */
+  readonly mayRestart: boolean;
   /**
    * With --follow, the replication from the source cluster. The owner sets this before `start()`, and promoting the
    * member clears it.
    */
   follower: Following | undefined;
-  /**
-   * Runs between the publication and {@link ready}. Resolves to true once the member has shown that it holds the same
-   * state as its cluster, or to false if it stops first. `StateProof` sets this.
-   */
-  proveState: () => Promise<boolean>;
-  /** Runs just before {@link ready}, to record on disk that the member has caught up. `WalMarkKeeper` sets this. */
-  recordCatchUp: () => Promise<void> | undefined;
   readonly #ready: PromiseWithResolvers<void>;
   readonly #parts: MemberParts;
   readonly #events: StoreEvents;
@@ -131,6 +119,7 @@ export class Member implements MemberHost {
     this.features = new Features(logger);
     this.metrics = parts.metrics;
     this.tracer = parts.tracer;
+    this.mayRestart = parts.mayRestart;
     const roundTripMs = (): number => this.peers.roundTripMsMax?.() ?? 0;
     this.slowness = new SlownessLog({ ...parts, waits: parts.metrics.waits, roundTripMs });
     this.slowRequests = new SlowRequests({ ...parts, slowness: this.slowness });
@@ -139,12 +128,8 @@ export class Member implements MemberHost {
     this.onApplied = new Set();
     this.onAuthChange = new Set();
     this.damage = new MemberDamage(this);
-    this.voterDisks = new VoterDisks(this);
     this.isRemoved = false;
-    this.mayRestart = false;
     this.follower = undefined;
-    this.proveState = () => Promise.resolve(true);
-    this.recordCatchUp = () => undefined;
     this.#ready = Promise.withResolvers<void>();
     this.#published = false;
     this.#stopping = false;
@@ -185,7 +170,7 @@ export class Member implements MemberHost {
     this.#apply = createApplyPipeline(this, parts, {
       events: this.#events,
       consistent: database.consistent,
-      mayRestart: () => this.mayRestart,
+      mayRestart: parts.mayRestart,
       replaceState: (received) => {
         this.#state = this.#openState(received, undefined, this.#state.auth);
         this.features.onSnapshot();
@@ -268,7 +253,7 @@ export class Member implements MemberHost {
   }
 
   /**
-   * Resolves once the member has published its name and client URLs through Raft, and has proved its state. It serves
+   * Resolves once the member has published its name and client URLs through Raft, and no feature holds it back. It serves
    * clients from then on.
    */
   get ready(): Promise<void> {
@@ -330,10 +315,9 @@ export class Member implements MemberHost {
     // With --follow, publish only once the source cluster is copied. Clients, the backup and maintenance all wait for
     // the publication, and must not see the member without its data.
     void (this.follower?.copied.then(() => publish(this)) ?? publish(this))
-      .then((isPublished) => isPublished && this.proveState())
-      .then(async (isProven) => {
-        if (!isProven) return;
-        await this.recordCatchUp();
+      .then((isPublished) => isPublished && this.features.untilReady())
+      .then((isReady) => {
+        if (!isReady) return;
         this.#published = true;
         this.#ready.resolve();
       });

@@ -1,8 +1,10 @@
 /** Decides which calls a member with a damaged disk rejects, so that its clients switch to other members. */
+
 import { damageRefusal, RETRY_WRITE_MESSAGE } from "../../base/errors/damage-refusal.ts";
 import { type EtcdError, textError } from "../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { MemberHost } from "../../etcd/member/member-host.ts";
+import type { VoterDisks } from "./voter-disks.ts";
 
 /**
  * The methods that an operator needs to diagnose and fix the damage. Everything that they read from the disk is
@@ -22,7 +24,8 @@ const SNAPSHOT = "/etcdserverpb.Maintenance/Snapshot";
  * serving its intact data, unless it is outvoted (its hash differs from the majority's).
  */
 export function refuseOnDamage(
-  member: Pick<MemberHost, "damage" | "voterDisks">,
+  member: Pick<MemberHost, "damage">,
+  voterDisks: Pick<VoterDisks, "hasAlternative">,
   method: string,
 ): EtcdError | undefined {
   const damage = member.damage.current;
@@ -30,6 +33,6 @@ export function refuseOnDamage(
   const { isOutvoted } = member.damage;
   // Avoid Unavailable, which would make the client retry the snapshot on this member.
   if (isOutvoted && method === SNAPSHOT) return textError(GrpcCode.FailedPrecondition, damageRefusal(damage).message);
-  if (STILL_SERVED.test(method) || !(isOutvoted || member.voterDisks.hasAlternative)) return undefined;
+  if (STILL_SERVED.test(method) || !(isOutvoted || voterDisks.hasAlternative)) return undefined;
   return RETRIED.test(method) ? damageRefusal(damage) : textError(GrpcCode.Unavailable, RETRY_WRITE_MESSAGE);
 }

@@ -16,8 +16,8 @@ import type { StoredData } from "../../etcd/member/bootstrap/bootstrap.ts";
 import type { Member } from "../../etcd/member/member.ts";
 import type { PeerRequests } from "../../etcd/member/peer-transport.ts";
 import { publish } from "../../etcd/member/publication.ts";
+import type { DataProof } from "../../etcd/member/roles.ts";
 import type { StateSample } from "../../etcd/member/state-samples.ts";
-import type { Job } from "../../etcd/member/upkeep/job.ts";
 import { WHOLE_CLUSTER } from "../../etcd/state/corruption/compact-hash-check.ts";
 import type { SnapshotRefusal } from "../../etcd/state/corruption/state-summary.ts";
 import { differingParts, type SummaryRequest, summaryText } from "../../etcd/state/corruption/state-summary.ts";
@@ -46,16 +46,16 @@ const QUICK_ROUNDS_MAX = 3;
 const FIRST_WARNING_MS = 4000;
 const REPEAT_WARNING_MS = 60_000;
 
-interface ProofParts {
+export interface ProofParts {
   readonly requests: PeerRequests;
   readonly corruption: Pick<CorruptionChecker, "raiseAlarm">;
   /** Set if the data was restored, copied or replaced, which calls for a full proof. */
   readonly suspicion: StoredData["proof"];
+  /** Called after each round that leaves the member unable to serve. */
+  readonly onObstacle: (obstacle: Obstacle) => void;
 }
 
-export class StateProof implements Job {
-  /** Called after each round that leaves the member unable to serve. */
-  onObstacle: ((obstacle: Obstacle) => void) | undefined;
+export class StateProof implements DataProof {
   readonly #member: Member;
   readonly #parts: ProofParts;
   readonly #pauses: Pauses;
@@ -74,18 +74,21 @@ export class StateProof implements Job {
     this.#transfers = new TransferHold(member, parts.requests);
   }
 
-  start(): void {
+  get isUnproven(): boolean {
     const { suspicion } = this.#parts;
     // A copy is the result of the cluster's own log, and the newest copy must be able to update the older ones.
-    this.#member.damage.isUnproven = suspicion !== undefined && suspicion.cause !== "copied";
-    this.#member.damage.untilCompared = async (receiver) => {
-      await this.#transfers.wait(receiver);
-      return receiver === undefined ? undefined : await this.#snapshotRefusal(receiver);
-    };
-    this.#member.proveState = () => {
-      this.#run().catch((error: unknown) => this.#member.fail(error));
-      return this.#proven.promise;
-    };
+    return !this.#isProven && suspicion !== undefined && suspicion.cause !== "copied";
+  }
+
+  async untilCompared(receiver?: bigint): Promise<SnapshotRefusal | undefined> {
+    await this.#transfers.wait(receiver);
+    return receiver === undefined ? undefined : await this.#snapshotRefusal(receiver);
+  }
+
+  /** Resolves to true once the member has shown that it holds its cluster's state, or to false if it stops first. */
+  prove(): Promise<boolean> {
+    this.#run().catch((error: unknown) => this.#member.fail(error));
+    return this.#proven.promise;
   }
 
   stop(): void {
@@ -97,7 +100,7 @@ export class StateProof implements Job {
     const { damage, state } = this.#member;
     if (this.#isProven) return undefined;
     // A member that has never started has no data to lose.
-    const isDoubtful = damage.isUnproven && state.cluster.member(receiver)?.clientURLs.length !== 0;
+    const isDoubtful = this.isUnproven && state.cluster.member(receiver)?.clientURLs.length !== 0;
     const hasWitnesses = (): boolean =>
       this.#sample !== undefined && this.#transfers.hasWitnessesAt(this.#sample.index);
     // Spare the receiver a scan of its database if the result cannot matter.
@@ -251,7 +254,7 @@ export class StateProof implements Job {
     const obstacle = obstacleOf(verdict, voters, config);
     const { reason, nextStep } = obstacle;
     if (verdict !== "incomplete") damage.dispute(reason, { hasMajority: verdict === "outvoted" });
-    this.onObstacle?.(obstacle);
+    this.#parts.onObstacle(obstacle);
     const isRepeated = this.#warned?.reason === reason && clock.now() - this.#warned.atMs < REPEAT_WARNING_MS;
     if (isRepeated || (verdict === "incomplete" && waitedMs < FIRST_WARNING_MS)) return;
     this.#warned = { reason, atMs: clock.now() };

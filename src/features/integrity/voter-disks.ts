@@ -12,12 +12,13 @@ type Parts = Pick<MemberHost, "damage" | "features" | "logger" | "memberId" | "s
 };
 
 export class VoterDisks implements Job {
-  /** Called with each health sample while this member is damaged. */
-  onResponse: (() => void) | undefined;
   readonly #member: Parts;
+  readonly #onResponse: () => void;
   #wasLastResort = false;
 
-  constructor(member: Parts) {
+  /** `onResponse` is called with each health sample while this member is damaged. */
+  constructor(member: Parts, onResponse: () => void) {
+    this.#onResponse = onResponse;
     this.#member = member;
   }
 
@@ -63,6 +64,6 @@ export class VoterDisks implements Job {
           : "this member refuses its clients again",
       );
     this.#wasLastResort = isLastResort;
-    this.onResponse?.();
+    this.#onResponse();
   };
 }

@@ -6,11 +6,26 @@
 import { changing, inlineCommand } from "../../base/text/printed-command.ts";
 import type { MemberConfig } from "../../etcd/member/config/member-config.ts";
 import type { Member } from "../../etcd/member/member.ts";
-import type { RootLogin } from "../../etcd/member/metrics/maintenance-metrics.ts";
 import { commonName } from "../../wire/tls/format/subject-name.ts";
 import { readCertificates } from "../../wire/tls/shared-authority.ts";
 import { readTlsFile } from "../../wire/tls/watched-files.ts";
 import { etcdctlWords, joinTlsFiles } from "./printed-commands.ts";
+
+/** How a joining member can authenticate with the root role. */
+export interface RootLogin {
+  /**
+   * - `password`: root has a password.
+   * - `certificate`: root has no password, and client certificates identify users.
+   * - `certificate-alone`: like `certificate`, but --join-user is set and would be used instead of the certificate.
+   * - `other-user`: root can log in with neither a password nor a certificate.
+   */
+  readonly method: "password" | "certificate" | "certificate-alone" | "other-user";
+  /**
+   * The common name in the member's certificate, if creating a user of that name with the root role would let the
+   * member join. Otherwise empty.
+   */
+  readonly newUser: string;
+}
 
 type AuthenticatingMember = Pick<Member, "config" | "state">;
 

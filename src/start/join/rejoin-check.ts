@@ -2,13 +2,16 @@
  * Warns, while the member still has its data, if its flags would not let it rejoin after losing that data, or describe
  * another cluster than its own. The result is logged, and exported in metrics that `etcdctl doctor` reads.
  */
+
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { urlTexts } from "../../base/go/go-url.ts";
+import type { MetricFamilies } from "../../base/metric-families.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
 import { BootstrapError } from "../../etcd/disk/bootstrap-error.ts";
+import type { Feature } from "../../etcd/member/feature.ts";
 import type { Member } from "../../etcd/member/member.ts";
 import type { RejoinRisk } from "../../etcd/member/metrics/maintenance-metrics.ts";
-import { type Job, periodicJob } from "../../etcd/member/upkeep/job.ts";
+import { periodicJob } from "../../etcd/member/upkeep/job.ts";
 import { NONE } from "../../etcd/raft/types.ts";
 import { isStarted } from "../../etcd/state/membership/member.ts";
 import { urlsMapText } from "../../etcd/state/membership/member-urls.ts";
@@ -49,7 +52,7 @@ const UNREACHABLE_ROUNDS = 5;
  * Creates the job. `flags` are the operator's original flags, before a join has modified them. `admin` is undefined if
  * the member does not join automatically.
  */
-export function rejoinCheck(member: CheckedMember, flags: StartFlags, admin: ClusterAdmin | undefined): Job {
+export function rejoinCheck(member: CheckedMember, flags: StartFlags, admin: ClusterAdmin | undefined): Feature {
   const credentials = admin && new CredentialsCheck(member, admin);
   const failureMessage = "failed to check whether this member could rejoin";
   let warnedList: string | undefined;
@@ -60,15 +63,32 @@ export function rejoinCheck(member: CheckedMember, flags: StartFlags, admin: Clu
     warnedAbsent = checkAbsent(member, flags, warnedAbsent);
     await credentials?.runIfDue();
   });
-  return {
-    start() {
-      member.metrics.maintenance.isAuthEnabled = () => member.state.auth.enabled;
-      member.metrics.maintenance.rootLogin = () => rootLogin(member);
-      member.metrics.maintenance.absentMembers = () => absentFrom(member, flags);
-      check.start();
+  return { ...check, metrics: (families) => rejoinFamilies(families, member, flags) };
+}
+
+function rejoinFamilies(families: MetricFamilies, member: CheckedMember, flags: StartFlags): void {
+  families.gauge(
+    "etcd_ts_maintenance_join_needs_root",
+    "1 if authentication is enabled, so that joining needs the root role.",
+    () => Number(member.state.auth.enabled),
+  );
+  families.gauge(
+    "etcd_ts_maintenance_initial_cluster_absent",
+    "1 if --initial-cluster is not in force. The label has the listed names that are not members.",
+    () => {
+      const names = absentFrom(member, flags);
+      return [{ labels: { names: names.join(",") }, value: Number(names.length > 0) }];
     },
-    stop: () => check.stop(),
-  };
+  );
+  families.gauge(
+    "etcd_ts_maintenance_root_login",
+    "1 if authentication is enabled. The labels say how a joining member can get the root role.",
+    () => {
+      const login = rootLogin(member);
+      const labels = { method: login?.method ?? "", new_user: login?.newUser ?? "" };
+      return [{ labels, value: Number(login !== undefined) }];
+    },
+  );
 }
 
 /**

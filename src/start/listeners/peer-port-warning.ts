@@ -4,8 +4,9 @@
  * at run time. `etcdctl doctor` reads the result from a metric.
  */
 
+import type { Feature } from "../../etcd/member/feature.ts";
 import type { Member } from "../../etcd/member/member.ts";
-import { type Job, timerJob } from "../../etcd/member/upkeep/job.ts";
+import { timerJob } from "../../etcd/member/upkeep/job.ts";
 import {
   authorityFiles,
   SHARED_AUTHORITY_FIX,
@@ -15,11 +16,11 @@ import {
 import { readTlsFile, WatchedFiles } from "../../wire/tls/watched-files.ts";
 
 /** The parts of a running member that the warning uses. */
-type WarningMember = Pick<Member, "config" | "clock" | "logger" | "metrics" | "state">;
+type WarningMember = Pick<Member, "config" | "clock" | "logger" | "state">;
 
 const CHECK_MS = 2000;
 
-export function peerPortWarning(member: WarningMember): Job {
+export function peerPortWarning(member: WarningMember): Feature {
   const files = new WatchedFiles(authorityFiles(member.config));
   let shared: string | undefined;
   let wasExposed = false;
@@ -32,6 +33,13 @@ export function peerPortWarning(member: WarningMember): Job {
     wasExposed = isExposed;
     return isExposed;
   };
-  member.metrics.maintenance.admitsClientsAsPeers = check;
-  return timerJob(member.clock, { periodMs: CHECK_MS, runsAtStart: true }, check);
+  return {
+    ...timerJob(member.clock, { periodMs: CHECK_MS, runsAtStart: true }, check),
+    metrics: (families) =>
+      families.gauge(
+        "etcd_ts_maintenance_clients_pass_as_peers",
+        "1 if authentication is enabled, and a client's certificate would pass at the peer port.",
+        () => Number(check()),
+      ),
+  };
 }

@@ -3,15 +3,19 @@
  * ready and the other members have a quorum without it. It then stops with a {@link RepairStop}, and `member-loop.ts`
  * completes the repair.
  */
+
 import { DamageError } from "../../base/errors/damage-error.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
+import type { Clock } from "../../base/io/clock.ts";
 import { ignoreFileError } from "../../base/io/discard.ts";
 import { AlarmType } from "../../base/proto/generated/rpc.ts";
+import type { Feature } from "../../etcd/member/feature.ts";
 import type { Member } from "../../etcd/member/member.ts";
 import { handOverLeadership } from "../../etcd/member/raft/leadership-transfer.ts";
-import { type Job, periodicJob } from "../../etcd/member/upkeep/job.ts";
+import { type Job, jobGroup, periodicJob } from "../../etcd/member/upkeep/job.ts";
 import { waitLog } from "../../etcd/member/wait-log.ts";
-import { type RepairMethod, repeatRefusal, stopRefusal } from "../../recovery/rules/repair-plan.ts";
+import type { Repair } from "../../recovery/rules/repair-plan.ts";
+import { type RepairMethod, recentRepairs, repeatRefusal, stopRefusal } from "../../recovery/rules/repair-plan.ts";
 import { mayReplace, otherPeerUrls } from "../join/join-environment.ts";
 import { stagedPath } from "./database-files.ts";
 import { prepareReplacement, type Replacement } from "./database-repair.ts";
@@ -37,12 +41,16 @@ export class RepairStop extends Error {
   }
 }
 
-export type RepairDone = (damage: DamageError, method: RepairMethod, asidePath: string | undefined) => Promise<void>;
+/** The repairs of this data directory, including those by earlier processes. */
+export interface RepairHistory {
+  list(): readonly Repair[];
+  record(damage: DamageError, method: RepairMethod, asidePath: string | undefined): Promise<void>;
+}
 
 export class RepairJob implements Job {
   readonly #environment: RepairEnvironment;
   readonly #member: Member;
-  readonly #onRepaired: RepairDone;
+  readonly #history: RepairHistory;
   readonly #job: Job;
   /** The current repair attempt. Never rejects. */
   #attempt = Promise.resolve();
@@ -52,10 +60,10 @@ export class RepairJob implements Job {
   #retryMs: number = RETRY_MS_MIN;
   #prepared: Replacement | undefined;
 
-  constructor(environment: RepairEnvironment, member: Member, onRepaired: RepairDone) {
+  constructor(environment: RepairEnvironment, member: Member, history: RepairHistory) {
     this.#environment = environment;
     this.#member = member;
-    this.#onRepaired = onRepaired;
+    this.#history = history;
     this.#job = periodicJob(member, { periodMs: CHECK_MS, failureMessage: "failed to repair this member" }, () => {
       const attempt = this.#check();
       this.#attempt = attempt.catch(ignoreFileError);
@@ -102,7 +110,7 @@ export class RepairJob implements Job {
       if (found === undefined) return;
       this.#activity?.begin("repairing", `it is replacing its damaged ${found.part === "wal" ? "WAL" : "database"}`);
       if (found.failedRead !== undefined && clock.now() - this.#sinceMs < FAILED_READ_MS) return;
-      const refusal = repeatRefusal(damage.repairs, clock.wallNow());
+      const refusal = repeatRefusal(this.#history.list(), clock.wallNow());
       if (refusal !== undefined) throw new Error(refusal);
       await this.#repair(found);
     } catch (error) {
@@ -132,7 +140,7 @@ export class RepairJob implements Job {
   async #repair(damage: DamageError): Promise<void> {
     const [environment, member] = [this.#environment, this.#member];
     if (damage === member.damage.wal) return this.#repairLog(damage);
-    if (await this.#rewriteFromCache(damage)) return this.#onRepaired(damage, "memory", undefined);
+    if (await this.#rewriteFromCache(damage)) return this.#history.record(damage, "memory", undefined);
     if (!this.#mayStop(damage)) return;
     if (damage.part === "database") {
       const peerUrls = otherPeerUrls(member.state.cluster.members(), member.config);
@@ -159,11 +167,11 @@ export class RepairJob implements Job {
       const { database } = member.damage;
       if (database !== undefined) {
         // The next periodic check verifies the rewritten database, and then repairs the WAL.
-        if (await this.#rewriteFromCache(database)) return this.#onRepaired(database, "memory", undefined);
+        if (await this.#rewriteFromCache(database)) return this.#history.record(database, "memory", undefined);
         throw new RepairRefusal("its database is damaged too, so `etcdutl recover` needs the WAL as it is");
       }
     }
-    return this.#onRepaired(damage, "memory", await renewLog(this.#environment, member, damage.path));
+    return this.#history.record(damage, "memory", await renewLog(this.#environment, member, damage.path));
   }
 
   #isAlone(): boolean {
@@ -205,4 +213,16 @@ export class RepairJob implements Job {
     this.#logWait(refusal);
     return false;
   }
+}
+
+export function repairsMetric(clock: Clock, history: RepairHistory): Feature {
+  return {
+    ...jobGroup(),
+    metrics: (families) =>
+      families.gauge("etcd_ts_disk_recent_repairs", "Repairs of this member's files within the last 24 hours.", () => {
+        const methods = recentRepairs(history.list(), clock.wallNow()).map(({ method }) => method);
+        const count = (method: string): number => methods.filter((each) => each === method).length;
+        return [...new Set(["peer", ...methods])].map((method) => ({ labels: { method }, value: count(method) }));
+      }),
+  };
 }

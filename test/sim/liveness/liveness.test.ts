@@ -1,7 +1,9 @@
 /** A sample of the liveness mode. `npm run sim -- --liveness --once --seed N --members M` replays a failure. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { sleep } from "../../../src/base/io/clock.ts";
+import { jobGroup } from "../../../src/etcd/member/upkeep/job.ts";
 import type { RunningMember } from "../../../src/start/running-member.ts";
 import { runLiveness } from "./liveness.ts";
 
@@ -9,17 +11,15 @@ const SEEDS = Number(process.env.SIM_SEEDS ?? 4);
 
 /** A guard that any missing voter holds up. */
 function waitForAllVoters({ member }: RunningMember): void {
-  const start = member.start.bind(member);
   const isMissing = ({ id }: { id: bigint }): boolean =>
     id !== member.memberId && member.peers.activeSinceMs(id) === undefined;
-  member.start = () => {
-    start();
-    const { proveState } = member;
-    member.proveState = async () => {
+  member.features.add({
+    ...jobGroup(),
+    async untilReady() {
       while (member.state.cluster.votingMembers().some(isMissing)) await sleep(member.clock, 500);
-      return proveState();
-    };
-  };
+      return true;
+    },
+  });
 }
 
 test("a healed majority serves every acknowledged write, while the other faults stay", async () => {

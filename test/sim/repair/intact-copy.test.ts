@@ -1,6 +1,8 @@
 /** An intact copy is enough for a repair, and a transient error needs none. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { MetricFamilies } from "../../../src/base/metric-families.ts";
 import { damageText } from "../bit-rot.ts";
 import { DIRS, healing } from "./healing-cluster.ts";
 
@@ -25,5 +27,8 @@ test("transient read errors use up no repair attempt", () =>
       disk.clearFaults();
       await cluster.requireHealed();
     }
-    assert.deepEqual([cluster.methods.size, running!.member.damage.repairs], [0, []]);
+    const families = new MetricFamilies();
+    running!.member.features.metrics(families, []);
+    assert.match(families.text(), /^etcd_ts_disk_recent_repairs\{method="peer"\} 0$/m);
+    assert.equal(cluster.methods.size, 0);
   }));

@@ -2,6 +2,7 @@
  * A cluster whose members are restored from different snapshots. It checks that all members that ever serve hold the
  * same data, by reading that data rather than by any hash.
  */
+
 import { utf8 } from "../../../src/base/bytes.ts";
 import {
   AuthRoleAddRequest,
@@ -15,8 +16,8 @@ import {
 import { DEFAULT_SERVER_CONFIG } from "../../../src/etcd/member/config/default-config.ts";
 import type { MemberConfig } from "../../../src/etcd/member/config/member-config.ts";
 import type { MemberNetwork } from "../../../src/etcd/member/member-parts.ts";
+import type { DataProof } from "../../../src/etcd/member/roles.ts";
 import { RequestField } from "../../../src/etcd/state/apply/raft-request.ts";
-import { refuseOnDamage } from "../../../src/features/integrity/damaged-calls.ts";
 import type { RunningMember } from "../../../src/start/running-member.ts";
 import { restore, takeBackup } from "../backup.ts";
 import type { SimulatedNode } from "../node.ts";
@@ -55,8 +56,8 @@ export class ProvingCluster extends RepairCluster {
     };
   }
 
-  protected override onStarted(node: SimulatedNode, { proof }: RunningMember): void {
-    if (this.stock.has(node)) proof.start = () => undefined;
+  protected override onStarted(node: SimulatedNode, { member }: RunningMember): void {
+    if (this.stock.has(node)) skipProof(member.features.proof);
   }
 
   protected override networkOf(node: SimulatedNode): MemberNetwork {
@@ -71,7 +72,9 @@ export class ProvingCluster extends RepairCluster {
   }
 
   serves({ alive, running }: SimulatedNode): boolean {
-    return alive && running!.member.isPublished && refuseOnDamage(running!.member, KVService.range.path) === undefined;
+    return (
+      alive && running!.member.isPublished && running!.member.features.refuseCall(KVService.range.path) === undefined
+    );
   }
 
   get serving(): SimulatedNode[] {
@@ -195,4 +198,10 @@ export async function twoSources(cluster: ProvingCluster, change: Change | "bump
     { ...older, revisionBump: 1000 - older.revision },
     { ...newer, revisionBump: 1000 - newer.revision },
   ];
+}
+
+/** Makes a member compare nothing at the start, as etcd does. */
+function skipProof(proof: DataProof): void {
+  Object.assign(proof, { prove: async () => true, untilCompared: async () => undefined });
+  Object.defineProperty(proof, "isUnproven", { value: false });
 }

@@ -72,7 +72,9 @@ test("members that are restored from random snapshots, and start at any time, ne
 });
 
 test("without the proof, such members do serve different data", async (t) => {
-  t.mock.method(StateProof.prototype, "start", () => undefined);
+  t.mock.method(StateProof.prototype, "prove", async () => true);
+  t.mock.method(StateProof.prototype, "untilCompared", async () => undefined);
+  t.mock.getter(StateProof.prototype, "isUnproven", () => false);
   const story = async (cluster: ProvingCluster): Promise<void> => {
     const [older, newer] = await twoSources(cluster, "lease");
     await restoreAndStart(cluster, [older, newer, newer]);

@@ -7,7 +7,6 @@ import { idHex } from "../../../base/bytes.ts";
 import type { CatchUp } from "../../../base/catch-up.ts";
 import { MetricFamilies, type Sample } from "../../../base/metric-families.ts";
 import { followFamilies } from "../../../features/standby/follow-families.ts";
-import { recentRepairs } from "../../../recovery/rules/repair-plan.ts";
 import type { TransportMetrics } from "../../../wire/server/transport-metrics.ts";
 import type { WithSecondOpinionPolicy } from "../../../wire/tls/second-opinion-policy.ts";
 import { clientUrlsOf } from "../../../wire/tls/unused-protection.ts";
@@ -47,7 +46,7 @@ export function memberMetricFamilies(running: MonitoredMember, sources: MetricSo
   memoryFamilies(families, running.member);
   catchUpFamilies(families, running.member.metrics.catchUp);
   maintenanceFamilies(families, running.member.metrics.maintenance);
-  adviceFamilies(families, running.member.metrics.maintenance, running.member.config.configFile);
+  adviceFamilies(families, running.member.config.configFile);
   damageFamilies(families, running.member);
   followFamilies(families, running.member);
   v2Families(families);
@@ -175,12 +174,9 @@ function healthFamilies(f: MetricFamilies, health: HealthCounters): void {
   );
 }
 
-type DamageMetricsHost = Pick<MemberHost, "clock" | "damage" | "metrics" | "outOfSpace" | "state">;
+type DamageMetricsHost = Pick<MemberHost, "damage" | "metrics" | "outOfSpace" | "state">;
 
-/**
- * The metrics of checksums, of the scrubber (which verifies the files in the background) and of disk damage. etcd has
- * none of these families.
- */
+/** The metrics of checksums, of disk damage and of the WAL that is kept for peers. etcd has none of these families. */
 function damageFamilies(families: MetricFamilies, member: DamageMetricsHost): void {
   const { damage, metrics } = member;
   families.gauge("etcd_ts_disk_damaged", "1 if this member has found damage in its database or its WAL.", () =>
@@ -189,23 +185,8 @@ function damageFamilies(families: MetricFamilies, member: DamageMetricsHost): vo
   families.gauge("etcd_ts_disk_full", "1 while this member refuses writes because its disk is full.", () =>
     Number(member.outOfSpace),
   );
-  families.gauge("etcd_ts_disk_recent_repairs", "Repairs of this member's files within the last 24 hours.", () => {
-    const methods = recentRepairs(damage.repairs, member.clock.wallNow()).map(({ method }) => method);
-    const count = (method: string): number => methods.filter((each) => each === method).length;
-    return [...new Set(["peer", ...methods])].map((method) => ({ labels: { method }, value: count(method) }));
-  });
   families.gauge("etcd_ts_disk_database_checksummed", "1 if every page of the database has a checksum.", () =>
     Number(member.state.backend.hasChecksums),
-  );
-  families.counter(
-    "etcd_ts_disk_scrubs_total",
-    "Passes of the scrubber over the database and the WAL.",
-    () => metrics.disk.scrubs,
-  );
-  families.counter(
-    "etcd_ts_disk_scrubbed_bytes_total",
-    "Bytes that the scrubber has read.",
-    () => metrics.disk.scrubbedBytes,
   );
   families.counter(
     "etcd_ts_wal_served_bytes_total",

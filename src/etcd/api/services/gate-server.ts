@@ -5,7 +5,6 @@
 
 import { type EtcdError, throwRefusal } from "../../../base/errors/etcd-error.ts";
 import type { Timer } from "../../../base/io/clock.ts";
-import { refuseOnDamage } from "../../../features/integrity/damaged-calls.ts";
 import type { StandbyHost } from "../../../features/standby/standby-calls.ts";
 import { refuseWithoutCopy } from "../../../features/standby/standby-calls.ts";
 import type { ServerCall } from "../../../wire/grpc/server-call.ts";
@@ -34,13 +33,13 @@ type GateHost = StandbyHost &
     | "clock"
     | "config"
     | "damage"
+    | "features"
     | "isLeader"
     | "leader"
     | "node"
     | "outOfSpace"
     | "raft"
     | "slowRequests"
-    | "voterDisks"
   >;
 
 export class GateServer implements CallGate {
@@ -67,14 +66,8 @@ export class GateServer implements CallGate {
       refusal: (method) =>
         refuseWithoutCopy(member, method) ??
         (method === KEEP_ALIVE ? member.follower?.refusal : undefined) ??
-        refuseOnDamage(member, method),
+        member.features.refuseCall(method),
     });
-    // Do not interrupt streams on a damaged member until it is known that another voter can serve them.
-    const failRefusedStreams = (): void => {
-      if (member.damage.isOutvoted || !member.voterDisks.isAwaitingResponse) this.admission.failRefusedStreams();
-    };
-    member.damage.onChange.add(failRefusedStreams);
-    member.voterDisks.onResponse = failRefusedStreams;
     this.timing = {
       now: () => member.clock.now(),
       warningMs: member.slowRequests.limits.unaryMs,

@@ -1,5 +1,3 @@
-import { failedReadJob } from "../../../features/integrity/failed-read-job.ts";
-import { scrubberJob } from "../../../features/integrity/scrubber.ts";
 import { LEASE_TICK_MS } from "../../state/lease/lease-clock.ts";
 import { MONITOR_VERSION_INTERVAL_MS } from "../../state/version/version-monitor.ts";
 import type { Member } from "../member.ts";
@@ -39,9 +37,6 @@ export function memberJobs(
     autoCompactionOf(member),
     memoryWatch(member),
     catchUpWatch(member),
-    scrubberJob(member, wal),
-    failedReadJob(member, wal),
-    member.voterDisks,
     member.slowness,
     walReserveJob(member, { wal, snapshots: { force: () => member.forceSnapshot() }, freeDiskBytes }),
     pinLimitJob(member, freeDiskBytes),

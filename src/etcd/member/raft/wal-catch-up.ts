@@ -12,7 +12,7 @@ import { catchUpLimits, type DatabaseTrust, segmentsToKeep } from "./catch-up-ru
 import { NeededEntries } from "./needed-entries.ts";
 import { WalEntries } from "./wal-entries.ts";
 
-type CatchUpHost = Pick<MemberHost, "damage" | "node" | "state">;
+type CatchUpHost = Pick<MemberHost, "damage" | "features" | "node" | "state">;
 type Parts = Pick<MemberParts, "raft" | "config" | "logger" | "metrics" | "fileSystem" | "dirs">;
 
 export class WalCatchUp {
@@ -62,8 +62,8 @@ export class WalCatchUp {
   }
 
   get #trust(): DatabaseTrust {
-    const { damage } = this.#member;
-    return damage.database !== undefined ? "unusable" : damage.isUnproven ? "doubtful" : "trusted";
+    const { damage, features } = this.#member;
+    return damage.database !== undefined ? "unusable" : features.proof.isUnproven ? "doubtful" : "trusted";
   }
 
   /** Returns how many WAL segments a purge must keep: --max-wals, or more if a member lags. Rejects with FileError. */

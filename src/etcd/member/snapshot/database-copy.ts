@@ -8,7 +8,7 @@ import { entryCheck } from "../entry-check.ts";
 import type { MemberHost } from "../member-host.ts";
 import type { DatabaseCopy } from "../peer/peer-server.ts";
 
-type DatabaseCopyHost = Pick<MemberHost, "damage" | "isStopping" | "memberId" | "state">;
+type DatabaseCopyHost = Pick<MemberHost, "damage" | "features" | "isStopping" | "memberId" | "state">;
 
 /** The number of bytes that are hashed and sent in one turn. */
 const CHUNK_BYTES = 128 * 1024;
@@ -23,7 +23,7 @@ export async function openDatabaseCopy(member: DatabaseCopyHost): Promise<Databa
     if (member.state.alarms.get(AlarmType.CORRUPT).some(({ memberID }) => memberID === member.memberId))
       throw new Error("a CORRUPT alarm names this member");
   };
-  await member.damage.untilCompared();
+  await member.features.proof.untilCompared();
   requireIntact();
   const { backend } = member.state;
   const snapshot = await backend.snapshot();

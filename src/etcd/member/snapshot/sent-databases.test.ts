@@ -4,6 +4,7 @@ import { FileError } from "../../../base/io/file-system.ts";
 import { SILENT_LOGGER } from "../../../base/io/logger.ts";
 import { MemoryStorage } from "../../raft/memory-storage.ts";
 import { MessageType, newMessage } from "../../raft/types.ts";
+import { Features } from "../features.ts";
 import type { MemberHost } from "../member-host.ts";
 import { MemberMetrics } from "../metrics/member-metrics.ts";
 import { SentDatabases } from "./sent-databases.ts";
@@ -22,7 +23,8 @@ function damagedLeader() {
   const close = (): void => void transfer.closings++;
   const snapshot = async () => ({ reader, sizeBytes: 0, isExhausted: transfer.isExhausted, chunks, close });
   const host = {
-    damage: { untilCompared: async () => undefined, isOutvoted: false },
+    damage: { isOutvoted: false },
+    features: new Features(SILENT_LOGGER),
     isLeader: true,
     isStopping: false,
     logger: SILENT_LOGGER,

@@ -21,7 +21,10 @@ import { CountedTransfer } from "../metrics/catch-up-metrics.ts";
 import { type SuccessorHost, successorOf } from "../raft/leadership-transfer.ts";
 
 export type SentDatabasesHost = SuccessorHost &
-  Pick<MemberHost, "clock" | "damage" | "isLeader" | "isStopping" | "logger" | "metrics" | "transferLeader">;
+  Pick<
+    MemberHost,
+    "clock" | "damage" | "features" | "isLeader" | "isStopping" | "logger" | "metrics" | "transferLeader"
+  >;
 
 /**
  * The limit on leadership transfers. Members with the same damage would otherwise pass the leadership around forever,
@@ -49,9 +52,9 @@ export class SentDatabases {
    * committed or read.
    */
   async send(message: Message): Promise<boolean> {
-    const { clock, damage, logger, metrics, peers } = this.#member;
+    const { clock, damage, features, logger, metrics, peers } = this.#member;
     // The follower would agree with this member afterwards, and give wrong data a majority.
-    const compared = await damage.untilCompared(message.to);
+    const compared = await features.proof.untilCompared(message.to);
     const refusal = damage.isOutvoted && !damage.isOnlyDisputed ? "unconfirmed" : compared;
     if (!this.#member.isLeader || this.#member.isStopping) return false;
     if (refusal !== undefined) {

@@ -55,7 +55,7 @@ export interface InstallerParts {
    * True if the member's owner starts it again after it stops with {@link SnapshotRestart}. The member stops that way
    * if its memory may be too small for both the old and the new key index.
    */
-  mayRestart(): boolean;
+  readonly mayRestart: boolean;
   /** Builds a new state on the received database, and makes it the member's `state`. */
   replaceState(received: OpenDatabase): void;
 }
@@ -148,7 +148,7 @@ async function reopen(member: InstallerHost, snapshot: Snapshot, parts: Installe
   const metadata = snapshot.metadata!;
   const path = `${dirs.snap}/${databaseFileName(metadata.index)}`;
   const { memory } = member.state;
-  if (parts.mayRestart() && !memory.hasSpaceBeside(Number.POSITIVE_INFINITY)) {
+  if (parts.mayRestart && !memory.hasSpaceBeside(Number.POSITIVE_INFINITY)) {
     const received = await fileSystem.stat(path);
     if (!memory.hasSpaceBeside(received?.size ?? 0)) throw new SnapshotRestart();
   }
