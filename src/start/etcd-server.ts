@@ -121,7 +121,7 @@ interface StartParts {
 }
 
 async function launchMember(plan: LaunchPlan, platform: Platform, parts: StartParts): Promise<MemberRun> {
-  const { config, stored } = plan;
+  const { config, stored, standby } = plan;
   const { joinPorts, activityPorts, board, tls, connectionsMax, rootPassword } = parts;
   board.noteData(undefined);
   // Update the status that `GET /etcd-ts/activity` shows to operators. If this member is joining a cluster, the join
@@ -136,7 +136,14 @@ async function launchMember(plan: LaunchPlan, platform: Platform, parts: StartPa
   const running = await runMember(
     config,
     { cpuWait: cpuWaitReader(), ...platform, clock: turns.clock },
-    { network: plan.network(peers.network), stored, tracer: tracing?.tracer, onEnd, mayRestart: parts.mayRestart },
+    {
+      network: plan.network(peers.network),
+      stored,
+      standby,
+      tracer: tracing?.tracer,
+      onEnd,
+      mayRestart: parts.mayRestart,
+    },
   );
   running.member.features.add(peerPortWarning(running.member), peerUrlMetric(running.member));
   const network = peers.attach(running);
@@ -238,7 +245,7 @@ class ListeningMember implements MemberRun {
     const serves = this.#untilReady(
       rootPassword === undefined ? ready : ready.then(() => requireAuth(this.running, rootPassword)),
     );
-    await (member.follower === undefined ? this.#awaitUnlessDiffering(serves) : this.#awaitBriefly(serves));
+    await (member.features.source === undefined ? this.#awaitUnlessDiffering(serves) : this.#awaitBriefly(serves));
     await activityPorts.stop();
     const listening = await listenAll(client, config.listenClientUrls, tls.client, options);
     const httpListening = await listenAll(clientHttp, config.listenClientHttpUrls, tls.client, options);

@@ -11,12 +11,15 @@ import { healthFeature } from "../features/health/feature.ts";
 import { integrityFeature } from "../features/integrity/feature.ts";
 import type { ProofParts } from "../features/integrity/state-proof.ts";
 import { quotaFeature } from "../features/quota/feature.ts";
+import type { StandbySetup } from "../features/standby/feature.ts";
+import { standbyFeature } from "../features/standby/feature.ts";
 
 /** All that a feature may ask for beside the member. Each declares the few entries that it uses. */
 export interface FeatureParts extends MemberEnvironment, Pick<ProofParts, "suspicion" | "onObstacle"> {
   /** The platform as it is. The member's own file system refuses all paths while its files are misplaced. */
   readonly machine: Platform;
   readonly services: MemberServices;
+  readonly standby: StandbySetup | undefined;
   readonly requests: PeerRequests;
 }
 
@@ -25,6 +28,7 @@ export interface FeatureParts extends MemberEnvironment, Pick<ProofParts, "suspi
  * comes last.
  */
 export const FEATURES: readonly ((member: Member, parts: FeatureParts) => Feature | Promise<Feature>)[] = [
+  standbyFeature,
   integrityFeature,
   quotaFeature,
   healthFeature,

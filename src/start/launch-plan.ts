@@ -17,7 +17,7 @@ import { emptyMemberProblem } from "../etcd/member/config/member-place.ts";
 import type { MemberNetwork } from "../etcd/member/member-parts.ts";
 import type { MaintenanceAction } from "../etcd/member/metrics/maintenance-metrics.ts";
 import { RESTORE_TERM } from "../etcd/state/apply/log-outline.ts";
-import { Follower } from "../features/standby/standby.ts";
+import type { StandbySetup } from "../features/standby/feature.ts";
 import { readMarker, removeMarker, writeMarker } from "../recovery/markers/marker-file.ts";
 import { updateRecord } from "../recovery/markers/member-record.ts";
 import { isFaulty } from "../recovery/rules/facts.ts";
@@ -51,6 +51,7 @@ export interface LaunchPlan {
    */
   network(usual: MemberNetwork): MemberNetwork;
   readonly stored: StoredData | undefined;
+  readonly standby: StandbySetup | undefined;
   readonly repairs: readonly Repair[];
   /**
    * Adds the background jobs to the member and updates the markers. Must be called in the turn in which the member was
@@ -96,7 +97,7 @@ export async function planLaunch(launch: Launch, inquiry: Inquiry, hasForceFlag:
   const hasMark = markers.walMark.state !== "absent";
   const isConfirmed = launch === "restart" && (survey.isVouched || (await confirmMove(inquiry.round)));
   const newcomer = newcomerOf(launch, inquiry);
-  const outcome: Outcome = { proposal, actions, follow, hasForceFlag, isConfirmed, newcomer };
+  const outcome: Outcome = { proposal, actions, hasForceFlag, isConfirmed, newcomer };
   const identity = follow && { initialClusterToken: follow.token };
   return {
     config: searchesForCluster(config) ? { ...config, ...state } : { ...config, ...identity },
@@ -119,6 +120,7 @@ export async function planLaunch(launch: Launch, inquiry: Inquiry, hasForceFlag:
       },
     }),
     stored,
+    standby: follow && { record: follow, environment },
     repairs: markers.repairs.value?.repairs ?? [],
     attach: createAttach(inquiry, outcome),
   };
@@ -182,7 +184,6 @@ function newcomerOf(launch: Launch, { round, isNew, search }: Inquiry): Newcomer
 interface Outcome {
   readonly proposal: BootstrapProposal | undefined;
   readonly actions: readonly MaintenanceAction[];
-  readonly follow: FollowRecord | undefined;
   readonly hasForceFlag: boolean;
   readonly isConfirmed: boolean;
   /** A joining member sets this once it has the member list. */
@@ -194,11 +195,9 @@ function createAttach({ round, backupLead, identity }: Inquiry, outcome: Outcome
   const { environment, found } = round;
   const { config, admin, logger } = environment;
   const { database, markers, faultyMarkerPaths } = round.survey;
-  const { proposal, actions, follow, hasForceFlag, isConfirmed } = outcome;
+  const { proposal, actions, hasForceFlag, isConfirmed } = outcome;
   const doubts = { facts: { database }, found, archivedIndex: backupLead?.index ?? 0, isConfirmed };
   return async ({ member, corruption, absences }) => {
-    const follower = follow && new Follower(environment, member, follow);
-    member.follower = follower;
     const isAlone = member.state.cluster.members().length === 1;
     const newcomer = isAlone && outcome.newcomer?.formerVoters.length === 0 ? undefined : outcome.newcomer;
     if (!config.forceNewCluster) member.features.add(doubtJob(environment, member, { ...doubts, newcomer }));
@@ -208,7 +207,7 @@ function createAttach({ round, backupLead, identity }: Inquiry, outcome: Outcome
     if (isFaulty(markers.repairs)) await removeMarker(environment, "repairs").catch(ignoreFileError);
     const forced = hasForceFlag ? member.memberId : undefined;
     await updateRecord(environment, { newcomer, forced }).catch(ignoreFileError);
-    member.features.add(follower, rejoinCheck(member, config, searchesForCluster(config) ? admin : undefined));
+    member.features.add(rejoinCheck(member, config, searchesForCluster(config) ? admin : undefined));
     // Members that are forced at the same time have not seen each other so far. Once they run, their peer ports
     // respond.
     const requireNoSplit = async (): Promise<void> => {
@@ -261,7 +260,7 @@ async function prepareFollowing(
   // Use a random cluster token. With default flags, the standby would get the same cluster ID as the cluster that it
   // replicates, or as its own earlier data that the operator has discarded.
   const record: FollowRecord = isFirstStart
-    ? { ...NO_SOURCE, hasUsers: false, accessLevel: 0, token: `follower-${environment.random.integer(2 ** 32)}` }
+    ? { ...NO_SOURCE, hasUsers: false, accessLevel: 0, token: `standby-${environment.random.integer(2 ** 32)}` }
     : { ...NO_SOURCE, phase: "stopped", reason: `${survey.faultyMarkerPaths[0]} is damaged` };
   await writeMarker(environment, "follow", record);
   return record;

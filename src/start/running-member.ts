@@ -9,12 +9,7 @@ import { tokenKeeper } from "../etcd/api/services/auth/authenticator.ts";
 import { BCRYPT, type Bcrypt, PasswordHasher } from "../etcd/api/services/auth/password-hasher.ts";
 import type { AppliedIndex } from "../etcd/api/services/auth/simple-tokens.ts";
 import { createTokenProvider } from "../etcd/api/services/auth/token-options.ts";
-import {
-  type MemberServices,
-  memberServices,
-  type ServiceParts,
-  type ServingMember,
-} from "../etcd/api/services/member-services.ts";
+import { memberServices, type ServingMember } from "../etcd/api/services/member-services.ts";
 import { dataDir } from "../etcd/disk/data-dir.ts";
 import { connectMembers } from "../etcd/member/apply/membership-effects.ts";
 import { whenApplied } from "../etcd/member/apply/when-applied.ts";
@@ -30,7 +25,7 @@ import { MemberMetrics } from "../etcd/member/metrics/member-metrics.ts";
 import { DataDirWatch } from "../etcd/member/upkeep/data-dir-watch.ts";
 import { checkV2Keys } from "../etcd/member/v2-check.ts";
 import type { Obstacle } from "../features/integrity/proof-obstacle.ts";
-import { followMethods } from "../features/standby/follow-service.ts";
+import type { StandbySetup } from "../features/standby/feature.ts";
 import type { WithSecondOpinionPolicy } from "../wire/tls/second-opinion-policy.ts";
 import type { Tracer } from "../wire/tracing/tracer.ts";
 import type { FeatureParts } from "./features.ts";
@@ -61,6 +56,7 @@ export async function runMember(
     network?: MemberNetwork | undefined;
     /** The existing data, from `launch-plan.ts`. Undefined for a first start. */
     stored?: StoredData | undefined;
+    standby?: StandbySetup | undefined;
     onEnd: (reason: Error) => void;
     /** True if the caller can start the member again in this process. */
     mayRestart?: boolean;
@@ -118,7 +114,7 @@ export async function runMember(
     unpin?.();
     throw error;
   }
-  const services = servicesOf(member, { passwords, tokens, requests: network.requests });
+  const services = memberServices(member, { passwords, tokens, requests: network.requests });
   const { corruption, endStreams, gate } = services;
   const stop = async (): Promise<void> => {
     gate.stop();
@@ -131,6 +127,7 @@ export async function runMember(
     machine,
     services,
     requests: network.requests,
+    standby: options.standby,
     suspicion: options.stored?.proof,
     onObstacle(obstacle) {
       for (const listener of onObstacle) listener(obstacle);
@@ -166,13 +163,6 @@ export async function runMember(
   // copied from.
   if (!(isRestarted && config.forceNewCluster)) connectMembers(member);
   return running;
-}
-
-function servicesOf(member: Member, parts: Omit<ServiceParts, "ownMethods">): MemberServices {
-  return memberServices(member, {
-    ...parts,
-    ownMethods: (gate) => followMethods(gate, member),
-  });
 }
 
 /**

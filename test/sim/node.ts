@@ -294,6 +294,7 @@ export class SimulatedNode {
       const running = await runMember(plan.config, platform, {
         network,
         stored: plan.stored,
+        standby: plan.standby,
         bcrypt: TOY_BCRYPT,
         mayRestart: options.ports !== undefined,
         onEnd,

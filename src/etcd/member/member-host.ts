@@ -16,7 +16,6 @@ import type { LeaseClock } from "../state/lease/lease-clock.ts";
 import type { WatchHub } from "../state/watch/watch-hub.ts";
 import type { MemberConfig } from "./config/member-config.ts";
 import type { Features } from "./features.ts";
-import type { Following } from "./following.ts";
 import type { MemberDamage } from "./member-damage.ts";
 import type { MemberState } from "./member-state.ts";
 import type { MemberMetrics } from "./metrics/member-metrics.ts";
@@ -79,11 +78,6 @@ export interface MemberHost {
   readonly hub: WatchHub;
   /** Tracks and limits the memory that is held for clients. */
   readonly clientMemory: ClientMemory;
-  /**
-   * With --follow, the replication from the source cluster, of which this member is a read-only copy. Undefined
-   * otherwise, and once the member is promoted to accept writes.
-   */
-  readonly follower: Following | undefined;
 
   // --- Raft ---
 

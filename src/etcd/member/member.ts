@@ -27,7 +27,6 @@ import { StoreEvents } from "./apply/store-events.ts";
 import type { BootstrappedRaft } from "./bootstrap/bootstrap.ts";
 import type { MemberConfig } from "./config/member-config.ts";
 import { Features } from "./features.ts";
-import type { Following } from "./following.ts";
 import { MemberDamage } from "./member-damage.ts";
 import type { MemberHost } from "./member-host.ts";
 import type { MemberParts } from "./member-parts.ts";
@@ -83,11 +82,6 @@ export class Member implements MemberHost {
   isRemoved: boolean;
   /** See {@link MemberParts.mayRestart}. */
   readonly mayRestart: boolean;
-  /**
-   * With --follow, the replication from the source cluster. The owner sets this before `start()`, and promoting the
-   * member clears it.
-   */
-  follower: Following | undefined;
   readonly #ready: PromiseWithResolvers<void>;
   readonly #parts: MemberParts;
   readonly #events: StoreEvents;
@@ -129,7 +123,6 @@ export class Member implements MemberHost {
     this.onAuthChange = new Set();
     this.damage = new MemberDamage(this);
     this.isRemoved = false;
-    this.follower = undefined;
     this.#ready = Promise.withResolvers<void>();
     this.#published = false;
     this.#stopping = false;
@@ -253,8 +246,8 @@ export class Member implements MemberHost {
   }
 
   /**
-   * Resolves once the member has published its name and client URLs through Raft, and no feature holds it back. It serves
-   * clients from then on.
+   * Resolves once the member has published its name and client URLs through Raft, and no feature holds it back. It
+   * serves clients from then on.
    */
   get ready(): Promise<void> {
     return this.#ready.promise;
@@ -312,9 +305,7 @@ export class Member implements MemberHost {
     if (resumedCompaction !== undefined) this.#apply.effects.compactionAccepted(resumedCompaction);
     this.features.start();
     this.raft.start();
-    // With --follow, publish only once the source cluster is copied. Clients, the backup and maintenance all wait for
-    // the publication, and must not see the member without its data.
-    void (this.follower?.copied.then(() => publish(this)) ?? publish(this))
+    void (this.features.untilPublish()?.then(() => publish(this)) ?? publish(this))
       .then((isPublished) => isPublished && this.features.untilReady())
       .then((isReady) => {
         if (!isReady) return;
@@ -323,12 +314,8 @@ export class Member implements MemberHost {
       });
   }
 
-  /**
-   * Promotes a member that ran with --follow: it accepts writes from now on, and its leases restart with their full
-   * TTL.
-   */
-  endFollowing(): void {
-    this.follower = undefined;
+  /** Gives every lease its full TTL again, as a new leader does. */
+  restartLeases(): void {
     if (this.isLeader) this.#apply.effects.promoteLessor();
   }
 

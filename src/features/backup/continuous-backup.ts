@@ -218,9 +218,9 @@ export class ContinuousBackup implements Feature {
    * retention would eventually remove the last good backup history.
    */
   get #holdsStaleCopy(): boolean {
-    const { follower, state } = this.#parts.member;
+    const { features, state } = this.#parts.member;
     const { tip } = this.#tracker;
-    return follower?.isCurrent === false && tip?.isRestorable === true && tip.revision >= state.store.revision;
+    return features.source?.isCurrent === false && tip?.isRestorable === true && tip.revision >= state.store.revision;
   }
 
   #view(): ShippingView {

@@ -75,7 +75,8 @@ export class LineageKeeper {
     if (this.#origin !== undefined) return this.#origin.value;
     const hasData = this.#start === "restored" || this.#start === "restarted";
     const value = hasData ? await loadOrigin(this.#fileSystem, this.#parts.member.config.dataDir) : undefined;
-    if (this.#parts.member.follower !== undefined && value === undefined) return await this.#remember({ kind: "copy" });
+    if (this.#parts.member.features.source !== undefined && value === undefined)
+      return await this.#remember({ kind: "copy" });
     if (this.#start === "founder") return await this.#remember({ kind: "empty" });
     if (this.#start === "restored" && value === undefined) return await this.#remember({ kind: "snapshot" });
     this.#origin = { value };

@@ -32,7 +32,7 @@ export type LocalLogHost = Pick<
   | "clock"
   | "committedIndex"
   | "config"
-  | "follower"
+  | "features"
   | "isLeader"
   | "isPublished"
   | "logger"
@@ -96,10 +96,10 @@ export class LocalLog {
     for (const entry of entries) this.#queue.add(entry);
     const { index } = entries.at(-1)!;
     if (index <= this.lastIndex) return;
-    const { isPublished, isLeader, committedIndex, clock, follower } = this.#member;
+    const { isPublished, isLeader, committedIndex, clock, features } = this.#member;
     const hasNewLeader = !isLeader && clock.now() - this.#leaderChangeMs < CATCH_UP_MS;
     const isBehind =
-      committedIndex - index > CATCH_UP_ENTRIES || follower?.isLateAfter(this.marks.last!.revision) === true;
+      committedIndex - index > CATCH_UP_ENTRIES || features.source?.isLateAfter(this.marks.last!.revision) === true;
     this.#mark(index, !isPublished || hasNewLeader || isBehind);
   }
 

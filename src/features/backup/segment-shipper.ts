@@ -71,7 +71,7 @@ export class SegmentShipper {
    * segment, after a heartbeat that announces the outage (`announcesOutage`).
    */
   #endsOutage(mark: Mark, previous: Mark): boolean {
-    const isStandby = this.#parts.member.follower !== undefined;
+    const isStandby = this.#parts.member.features.source !== undefined;
     return isStandby && mark.isLate === true && mark.timeMs - previous.timeMs >= OUTAGE_MS_MIN;
   }
 

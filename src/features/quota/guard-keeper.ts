@@ -20,7 +20,7 @@ import type { GuardConditions, QuotaGuard } from "./rules/quota-guard.ts";
  */
 const SPARE_WAL_SEGMENTS = 2;
 
-type GuardHost = Pick<Member, "clock" | "logger" | "config" | "memberId" | "state" | "follower">;
+type GuardHost = Pick<Member, "clock" | "logger" | "config" | "memberId" | "state" | "features">;
 
 export class GuardKeeper {
   readonly #member: GuardHost;
@@ -148,7 +148,7 @@ export class GuardKeeper {
     if (logged !== undefined && culprits.every(({ name }) => logged.includes(name))) return;
     this.#logged = culprits.map(({ name }) => name);
     const message =
-      this.#member.follower === undefined
+      this.#member.features.source === undefined
         ? "the quota is reached; refusing events and the resources that filled it"
         : "the quota is reached, and copying pauses at the end of the reserve; raise --quota-backend-bytes";
     logger.warn(message, {

@@ -31,7 +31,7 @@ const REFUSED_NAMED = 5;
 /** The default storage prefixes of Kubernetes and OpenShift. Any other may name a tenant. */
 const STANDARD_ROOT = /^\/(registry|kubernetes\.io|openshift\.io)\//;
 
-type MeasuredMember = Pick<Member, "clock" | "config" | "state" | "follower">;
+type MeasuredMember = Pick<Member, "clock" | "config" | "state" | "features">;
 /** Who reads the metrics: an administrator, or whoever is admitted at these URLs. */
 type Readers = "root" | readonly GoUrl[];
 type ResourceMetricsHost = MeasuredMember & { readonly limits: Limits; readonly readers: Readers };
@@ -42,12 +42,10 @@ export function resourceFamilies(f: MetricFamilies, measured: MeasuredMember, li
     config: measured.config,
     limits,
     readers,
-    // Both change while the member runs.
+    features: measured.features,
+    // A snapshot replaces it.
     get state() {
       return measured.state;
-    },
-    get follower() {
-      return measured.follower;
     },
   };
   usageFamilies(f, member);
@@ -225,8 +223,8 @@ function namedResources(member: ResourceMetricsHost): Set<Resource> {
  * Returns the quota guard if it can reject writes. The guard of a standby cannot: a standby copies every resource, and
  * uses its guard only for the reserve above the quota.
  */
-function refusingGuard({ follower, limits }: ResourceMetricsHost): QuotaGuard | undefined {
-  return follower === undefined ? limits.guard : undefined;
+function refusingGuard({ features, limits }: ResourceMetricsHost): QuotaGuard | undefined {
+  return features.source === undefined ? limits.guard : undefined;
 }
 
 function refusedResources(member: ResourceMetricsHost): Resource[] {
@@ -255,7 +253,7 @@ function mayNameQuota(member: ResourceMetricsHost, { name }: PrefixQuota): boole
   return mayName(member, { prefix: resourcePrefixLength(name) === name.length ? name : "" });
 }
 
-function areKeysOpen({ config, state, follower }: ResourceMetricsHost): boolean {
-  if (state.auth.enabled || follower?.exposure !== undefined || requiresClientCertificates(config)) return false;
+function areKeysOpen({ config, state, features }: ResourceMetricsHost): boolean {
+  if (state.auth.enabled || features.source?.exposure !== undefined || requiresClientCertificates(config)) return false;
   return config.listenMetricsUrls.every(isLocal) || !clientUrlsOf(config).every(isLocal);
 }

@@ -22,7 +22,7 @@ const ALARM_REPEAT_MS = 60_000;
 const ALARM_GRACE_MS = 60_000;
 const PREFIXES_SHOWN = 5;
 
-type AdviceHost = Pick<Member, "clock" | "logger" | "config" | "state" | "follower">;
+type AdviceHost = Pick<Member, "clock" | "logger" | "config" | "state" | "features">;
 
 export class SpaceAdvice {
   readonly #member: AdviceHost;
@@ -64,7 +64,7 @@ export class SpaceAdvice {
     };
     // A standby needs different advice: it compacts when the cluster that it replicates does, so
     // --auto-compaction-retention would make it keep more history. And only that cluster can delete keys.
-    if (this.#member.follower !== undefined)
+    if (this.#member.features.source !== undefined)
       logger.warn("the copy is filling the quota; raise --quota-backend-bytes to at least the source's", fields);
     else if (liveBytes >= historyBytes)
       logger.warn("live keys are filling the quota; delete keys or raise --quota-backend-bytes", fields);

@@ -1,18 +1,18 @@
 /** The Prometheus metrics of a standby. They have samples only while the member follows a source cluster. */
+
 import type { MetricFamilies } from "../../base/metric-families.ts";
 import type { FollowStatus } from "../../base/proto/follow-methods.ts";
-import type { Member } from "../../etcd/member/member.ts";
-
-/** A member, which has a follower while it is a standby. */
-type FollowerOwner = Pick<Member, "follower">;
+import type { Standby } from "./standby.ts";
 
 const STATES: readonly FollowStatus["state"][] = ["copying", "following", "connecting", "stopped"];
 
-export function followFamilies(families: MetricFamilies, member: FollowerOwner): void {
+export function followFamilies(families: MetricFamilies, current: () => Standby | undefined): void {
   const of =
     <T>(read: (status: FollowStatus) => T) =>
-    (): T | [] =>
-      member.follower === undefined ? [] : read(member.follower.status());
+    (): T | [] => {
+      const standby = current();
+      return standby === undefined ? [] : read(standby.status());
+    };
   families.gauge(
     "etcd_ts_follow_state",
     "1 for the state of this standby: copying, following, connecting, or stopped until an operator decides.",

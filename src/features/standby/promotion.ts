@@ -13,7 +13,7 @@ import { ownDatabase, swapDatabase } from "./database-swap.ts";
 import { SnapshotNeeded, SourceConflict, SourceUnreachable } from "./follow-errors.ts";
 import { type PromotionStep, promotionStep, type SourceFinding } from "./rules/promotion-step.ts";
 import { type FoundSource, failureText } from "./source-search.ts";
-import { type Follower, PROMOTING } from "./standby.ts";
+import { PROMOTING, type Standby } from "./standby.ts";
 
 /**
  * The source counts as quiet after this long without a write. Kubernetes' controllers renew their leases every two
@@ -35,19 +35,19 @@ interface PromoteOptions {
  * Promotes the standby, or returns the reason for rejecting. If the client disconnects before the decision, the
  * promotion is cancelled.
  */
-export async function promote(follower: Follower, options: PromoteOptions): Promise<Promotion | PromotionRefusal> {
+export async function promote(standby: Standby, options: PromoteOptions): Promise<Promotion | PromotionRefusal> {
   try {
-    return await decideAndPromote(follower, options);
+    return await decideAndPromote(standby, options);
   } finally {
-    follower.budget.isSuspended = false;
+    standby.budget.isSuspended = false;
   }
 }
 
 async function decideAndPromote(
-  follower: Follower,
+  standby: Standby,
   { isForced, call }: PromoteOptions,
 ): Promise<Promotion | PromotionRefusal> {
-  const { member, copy, log } = follower.parts;
+  const { member, copy, log } = standby.parts;
   const stepAfter = (finding: SourceFinding): PromotionStep => {
     const { phase, reason, voters, members } = copy.record;
     if (call.cancelled) return { kind: "refuse", reason: "the command was cancelled" };
@@ -60,21 +60,21 @@ async function decideAndPromote(
       nowMs: member.clock.wallNow(),
     });
   };
-  const watched = await watchSource(follower);
+  const watched = await watchSource(standby);
   const early = watched === undefined ? undefined : stepAfter(watched);
   if (early?.kind === "refuse") return { refusal: early.reason };
-  await follower.stop();
+  await standby.stop();
   try {
     await log.whenIdle(() => undefined);
-    const step = stepAfter(watched ?? (await verify(follower)));
+    const step = stepAfter(watched ?? (await verify(standby)));
     if (step.kind === "refuse") return { refusal: step.reason };
     const copiedRevision = member.state.store.revision;
     if (step.kind === "bump") {
       await copy.save({ phase: "stopped", reason: PROMOTING });
-      await swapDatabase(follower.parts, ownDatabase(member), { bumpedRevision: step.revision });
+      await swapDatabase(standby.parts, ownDatabase(member), { bumpedRevision: step.revision });
     }
     await copy.save({ phase: "promoted", reason: "" });
-    member.endFollowing();
+    standby.takeOver();
     const result = { isVerified: step.kind === "keep", copiedRevision, revision: member.state.store.revision };
     const loss = step.kind === "bump" ? step.loss : "";
     member.logger.warn("promoted: this member takes writes, and ignores --follow from now on", {
@@ -84,7 +84,7 @@ async function decideAndPromote(
     });
     return { ...result, loss };
   } finally {
-    if (copy.record.phase === "following" && !member.isStopping) follower.start();
+    if (copy.record.phase === "following" && !member.isStopping) standby.start();
   }
 }
 
@@ -92,12 +92,12 @@ async function decideAndPromote(
  * Observes whether the source is still taking writes. Resolves to undefined if the source is quiet and the copy has
  * caught up.
  */
-async function watchSource(follower: Follower): Promise<SourceFinding | undefined> {
-  const { member, copy } = follower.parts;
+async function watchSource(standby: Standby): Promise<SourceFinding | undefined> {
+  const { member, copy } = standby.parts;
   const { clock } = member;
   let found: FoundSource;
   try {
-    found = await searchWithRetries(follower);
+    found = await searchWithRetries(standby);
   } catch (error) {
     if (error instanceof SourceUnreachable && error.slowUrls.length > 0) return { kind: "slow", urls: error.slowUrls };
     if (error instanceof SourceUnreachable)
@@ -115,7 +115,7 @@ async function watchSource(follower: Follower): Promise<SourceFinding | undefine
     source.close();
   }
   // Lift the rate limit on reads: the source is quiet, and an operator is waiting.
-  follower.budget.isSuspended = true;
+  standby.budget.isSuspended = true;
   const isBehind = (): boolean => member.state.store.revision < seen.revision && copy.record.phase === "following";
   for (let [reached, endMs] = [0, 0]; isBehind(); await sleep(clock, POLL_MS)) {
     if (member.state.store.revision > reached)
@@ -128,22 +128,22 @@ async function watchSource(follower: Follower): Promise<SourceFinding | undefine
 }
 
 /** Retries the search for `QUIET_MS`, so that a restart or an election at the source is not mistaken for an outage. */
-async function searchWithRetries(follower: Follower): Promise<FoundSource> {
-  const { member } = follower.parts;
+async function searchWithRetries(standby: Standby): Promise<FoundSource> {
+  const { member } = standby.parts;
   for (const endMs = member.clock.now() + QUIET_MS; ; await sleep(member.clock, SEARCH_PAUSE_MS)) {
     const isLast = member.clock.now() >= endMs || member.isStopping;
     try {
-      return await follower.findSource({ needsOwnCluster: true });
+      return await standby.findSource({ needsOwnCluster: true });
     } catch (error) {
       if (isLast || !(error instanceof SourceUnreachable)) throw error;
     }
   }
 }
 
-async function verify(follower: Follower): Promise<SourceFinding> {
-  const { member, copy } = follower.parts;
+async function verify(standby: Standby): Promise<SourceFinding> {
+  const { member, copy } = standby.parts;
   try {
-    return await follower.withSession(async (session, { source }) => {
+    return await standby.withSession(async (session, { source }) => {
       await session.open();
       await session.copyLeasesAndUsers();
       const [fromRevision, { revision }] = [member.state.store.revision, await source.header()];
@@ -152,7 +152,7 @@ async function verify(follower: Follower): Promise<SourceFinding> {
   } catch (error) {
     const reason = failureText(error);
     if (error instanceof SnapshotNeeded) copy.snapshotReason = reason;
-    if (error instanceof SourceConflict) await follower.halt(reason);
+    if (error instanceof SourceConflict) await standby.halt(reason);
     // Report "unknown" even for a conflict between the source and the copy. The conflict was found only now, so the
     // operator requested the promotion without knowing of it.
     return { kind: "unknown", reason };
@@ -163,16 +163,16 @@ async function verify(follower: Follower): Promise<SourceFinding> {
  * Marks the copy as discarded and restarts the member. The next start moves the copy to the `set-aside` folder and
  * copies the source anew.
  */
-export async function reset(follower: Follower): Promise<void> {
-  const { member, copy } = follower.parts;
+export async function reset(standby: Standby): Promise<void> {
+  const { member, copy } = standby.parts;
   const refusal = (text: string): Error => textError(GrpcCode.FailedPrecondition, text);
   if (copy.record.phase !== "stopped") throw refusal("this standby has not stopped, so it keeps its copy");
   // Require a reachable source, or the member would be left with no data to serve.
-  const found = await follower.findSource().catch((error: unknown) => {
+  const found = await standby.findSource().catch((error: unknown) => {
     throw refusal(`this standby keeps its copy, since it cannot read the source: ${failureText(error)}`);
   });
   found.source.close();
-  await follower.stop();
+  await standby.stop();
   await copy.save({ phase: "discarded" });
   const text = "the member restarts to set its copy aside, and to take a new one";
   // Delay the restart until the response has been sent.

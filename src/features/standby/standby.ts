@@ -13,14 +13,14 @@ import type { AuthStatusResponse } from "../../base/proto/generated/rpc.ts";
 import { changing } from "../../base/text/printed-command.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
 import { BootstrapError } from "../../etcd/disk/bootstrap-error.ts";
-import type { Following } from "../../etcd/member/following.ts";
 import type { Member } from "../../etcd/member/member.ts";
+import type { SourceCluster } from "../../etcd/member/roles.ts";
 import type { Job } from "../../etcd/member/upkeep/job.ts";
 import { RequestField } from "../../etcd/state/apply/raft-request.ts";
 import { ownEtcdctlWords } from "../../recovery/login/printed-commands.ts";
 import { asAdministrator } from "../../recovery/login/root-login.ts";
+import type { MarkerLocation } from "../../recovery/markers/member-record.ts";
 import type { FollowRecord } from "../../recovery/rules/markers.ts";
-import type { RepairEnvironment } from "../../start/repair/repair-environment.ts";
 import { GrpcError } from "../../wire/client/grpc-error.ts";
 import { SnapshotRoute } from "../../wire/client/snapshot-route.ts";
 import { AccessLevel, ownAccessLevel, presumedAccessLevel } from "../../wire/tls/standby-access.ts";
@@ -31,6 +31,7 @@ import { SnapshotNeeded, SourceConflict, SourceRefusal } from "./follow-errors.t
 import { PasswordCheck } from "./password-check.ts";
 import { CURRENT_MS } from "./rules/copy-lag.ts";
 import { Session, type SessionParts } from "./session.ts";
+import type { SourceDialer } from "./source-link.ts";
 import { SourceRoster } from "./source-roster.ts";
 import { type FoundSource, failureText } from "./source-search.ts";
 
@@ -64,7 +65,11 @@ const LOCAL_REQUESTS: ReadonlySet<number> = new Set([
   ...[F.AuthUserGet, F.AuthUserList, F.AuthRoleGet, F.AuthRoleList],
 ]);
 
-export class Follower implements Job, Following {
+export interface StandbyEnvironment extends MarkerLocation {
+  readonly sourceDialer: SourceDialer;
+}
+
+export class Standby implements Job, SourceCluster {
   readonly parts: SessionParts;
   readonly refusal: EtcdError;
   readonly budget: BudgetKeeper;
@@ -74,6 +79,7 @@ export class Follower implements Job, Following {
   readonly #accessLevel: AccessLevel;
   #running: Promise<void> = Promise.resolve();
   #isPaused = false;
+  #isPromoted = false;
   /** Aborts the current search for a source member, or the current session. */
   #interrupt: (() => void) | undefined = undefined;
   /** Like the record's `hasUsers`, but in effect before it is durable. */
@@ -84,7 +90,7 @@ export class Follower implements Job, Following {
   #loggedMs = Number.NEGATIVE_INFINITY;
   #waitLoggedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(environment: RepairEnvironment, member: Member, record: FollowRecord) {
+  constructor(environment: StandbyEnvironment, member: Member, record: FollowRecord) {
     const { clock, config } = member;
     const { fileSystem, sourceDialer: dialer } = environment;
     const text = `${READ_ONLY_PREFIX}${config.follow.join(",")}; write there, or promote it`;
@@ -118,6 +124,17 @@ export class Follower implements Job, Following {
     this.#sourceHasUsers = protection.hasUsers;
   }
 
+  get isPromoted(): boolean {
+    return this.#isPromoted;
+  }
+
+  /** Ends the standby: the member accepts writes from now on, and its leases restart with their full TTL. */
+  takeOver(): void {
+    this.#isPromoted = true;
+    this.parts.member.restartLeases();
+  }
+
+  /** Resolves once the member has a copy of the source cluster to serve. */
   get copied(): Promise<void> {
     return this.#copied.promise;
   }
@@ -137,6 +154,7 @@ export class Follower implements Job, Following {
     return !this.isCurrent || revision < this.parts.copy.lag.lateUntilRevision;
   }
 
+  /** `field` is a `RequestField`, or 0 for a membership change. */
   refuse(field: number): EtcdError | undefined {
     return LOCAL_REQUESTS.has(field) ? undefined : this.refusal;
   }

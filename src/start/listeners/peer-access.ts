@@ -50,7 +50,7 @@ export const PEER_ROUTES: ReadonlyMap<string, RouteKind> = new Map([
   [DATABASE_PATH, "data"],
 ]);
 
-type GuardedMember = Pick<Member, "config" | "state" | "follower" | "memberId">;
+type GuardedMember = Pick<Member, "config" | "state" | "features" | "memberId">;
 type TicketChecker = Pick<PeerNetwork, "isTicketGenuine">;
 
 export function guardPeerRoutes(member: GuardedMember, peers: TicketChecker, next: HttpHandler): HttpHandler {
@@ -59,7 +59,8 @@ export function guardPeerRoutes(member: GuardedMember, peers: TicketChecker, nex
     const kind =
       PEER_ROUTES.get(path) ?? [...PEER_ROUTES].find(([route]) => route.endsWith("/") && path.startsWith(route))?.[1];
     if (kind === undefined) httpError(exchange, 404, "404 page not found");
-    else if (kind !== "status" && member.follower !== undefined) httpError(exchange, 403, "a standby has no peers");
+    else if (kind !== "status" && member.features.source !== undefined)
+      httpError(exchange, 403, "a standby has no peers");
     else if (kind !== "data" || mayReadData(member, exchange.connection)) next(exchange);
     else {
       // A member that repairs itself then takes a snapshot at the client port, with its --join-* credentials.

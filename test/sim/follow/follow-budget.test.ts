@@ -29,9 +29,9 @@ const untilFollowing = (world: FollowWorld, withinMs: number): Promise<void> =>
 test("a standby whose disk hangs gives a snapshot up after 10 s, long before its deadline", async () => {
   const world = await withLargeSource(8e6);
   world.stockBytes = 2e9;
-  world.follower.disk.inject({ operations: ["write"], path: "snap/tmp", stallMs: 100_000 });
+  world.standby.disk.inject({ operations: ["write"], path: "snap/tmp", stallMs: 100_000 });
   world.bytesPerMs = 200;
-  world.startFollower();
+  world.startStandby();
   await world.world.run(20_000);
   const { openedMs, closedMs, timeoutMs, isComplete } = world.meter.of("Snapshot")[0]!;
   assert.deepEqual([timeoutMs, isComplete], [205_000, false]);
@@ -41,7 +41,7 @@ test("a standby whose disk hangs gives a snapshot up after 10 s, long before its
 test("a database that takes minutes over a slow link gets its first copy, at little more than one snapshot", async () => {
   const world = await withLargeSource(500_000);
   world.bytesPerMs = 4;
-  world.startFollower();
+  world.startStandby();
   await untilFollowing(world, 400_000);
   const attempts = world.meter.of("Snapshot").map(({ openedMs, closedMs }) => closedMs! - openedMs);
   assert.ok(attempts.pop()! > 100_000);
@@ -52,7 +52,7 @@ test("a database that takes minutes over a slow link gets its first copy, at lit
 async function deadlinesWith(count: number, disturb: (world: FollowWorld) => Promise<void>): Promise<number[]> {
   const world = await withLargeSource(500_000);
   world.bytesPerMs = 500;
-  world.startFollower();
+  world.startStandby();
   for (let i = 1; i <= count; i++) {
     await world.until(() => world.meter.of("Snapshot").length === i, `snapshot ${i} begins`, 200_000);
     await world.world.run(200);
@@ -62,10 +62,10 @@ async function deadlinesWith(count: number, disturb: (world: FollowWorld) => Pro
   return world.meter.of("Snapshot").map(({ timeoutMs }) => timeoutMs!);
 }
 
-async function freeze({ follower, world }: FollowWorld, ms: number): Promise<void> {
-  follower.process.stop();
+async function freeze({ standby, world }: FollowWorld, ms: number): Promise<void> {
+  standby.process.stop();
   await world.run(ms);
-  follower.process.continue();
+  standby.process.continue();
   await world.run(10);
 }
 
@@ -86,26 +86,26 @@ test("a standby that is starved of CPU earns a longer deadline only in its third
 
 test("a standby asks for no snapshot that would not fit, says so, and takes it once it does", async () => {
   const world = await withLargeSource(2e6);
-  world.follower.disk.capacityBytes = 2e6;
-  world.startFollower();
+  world.standby.disk.capacityBytes = 2e6;
+  world.startStandby();
   await world.world.run(60_000);
   assert.match(world.status!.problem, /^a snapshot needs 2\.\d MB on this member's disk, which has .* free$/);
   assert.equal(world.meter.of("Snapshot").length, 0);
-  world.follower.disk.capacityBytes = Infinity;
+  world.standby.disk.capacityBytes = Infinity;
   await untilFollowing(world, 5000);
 });
 
 test("a few restarts do not wait for the budget, a restart loop does, and a promotion never does", async () => {
   const world = await withLargeSource(50_000);
   world.stockBytes = 2e9;
-  world.startFollower();
+  world.startStandby();
   await world.untilEqual();
   for (let i = 0; i < 4; i++) {
-    world.restartFollower();
+    world.restartStandby();
     await untilFollowing(world, 3000);
   }
   for (let i = 0; i < 20; i++) {
-    world.restartFollower();
+    world.restartStandby();
     await world.world.run(3000);
   }
   assert.ok(world.meter.of("HashKV").length <= 9);
@@ -116,22 +116,22 @@ test("a few restarts do not wait for the budget, a restart loop does, and a prom
 
 test("a clock that was set back by a day does not make a restart wait", async () => {
   const world = await FollowWorld.start(1);
-  world.follower.kill({ clock: { wallOffsetMs: -86_400_000 } });
-  world.startFollower();
+  world.standby.kill({ clock: { wallOffsetMs: -86_400_000 } });
+  world.startStandby();
   await untilFollowing(world, 3000);
 });
 
 test("a record of etcd-ts 0.4.0 has no budget and no members, and is continued without a snapshot", async () => {
   const world = await FollowWorld.start(1, { members: 3 });
-  world.follower.kill();
-  const { disk } = world.follower;
+  world.standby.kill();
+  const { disk } = world.standby;
   const [record] = utf8Text(disk.contents("data/member/record.json")).split("\n");
   const { budget, members, ...old } = JSON.parse(record!).follow;
   assert.ok(budget && members && old.voters === 3);
   await world.world.runUntil(disk.remove("data/member/record.json"));
   await world.world.runUntil(writeSmallFile(disk, "data/member/follow.json", JSON.stringify(old)));
   await world.put("later", "v");
-  world.startFollower();
+  world.startStandby();
   await world.untilEqual();
   assert.equal(world.status!.snapshotsCopied, 0);
 });
@@ -145,14 +145,14 @@ for (const [revisions, isStock, isFrozen, snapshots] of [
   test(`a standby that was ${isFrozen ? "frozen" : "down"} for ${revisions} revisions of ${isStock ? "stock etcd" : "etcd-ts"} takes ${snapshots} snapshots`, async () => {
     const world = await FollowWorld.start(1, { isRecorded: false });
     world.stockBytes = isStock ? 0 : undefined;
-    world.restartFollower();
+    world.restartStandby();
     await world.untilEqual();
-    if (isFrozen) world.follower.process.stop();
-    else world.follower.kill();
+    if (isFrozen) world.standby.process.stop();
+    else world.standby.kill();
     await putMany(world, revisions);
     await world.world.run(50_000);
-    if (isFrozen) world.follower.process.continue();
-    else world.startFollower();
+    if (isFrozen) world.standby.process.continue();
+    else world.startStandby();
     await world.untilEqual();
     assert.equal(world.status!.snapshotsCopied, snapshots);
     assert.equal(world.logged(/the copy has a gap/), snapshots);
@@ -163,7 +163,7 @@ test("a standby reads all keys once and then follows, although the source compac
   const world = await FollowWorld.start(1, { isRecorded: false });
   await putMany(world, 4000, (i) => `key${i}`);
   await world.untilEqual();
-  world.follower.kill();
+  world.standby.kill();
   const load = world.world.setRepeating(300, () => {
     const revision = world.leader!.state.store.revision;
     void world.propose(RequestField.Put, putRequest("busy"));
@@ -172,7 +172,7 @@ test("a standby reads all keys once and then follows, although the source compac
   await world.world.run(1000);
   world.meter.calls = [];
   world.bytesPerMs = 100;
-  world.startFollower();
+  world.startStandby();
   await untilFollowing(world, 30_000);
   await world.world.run(10_000);
   load.cancel();
@@ -186,11 +186,11 @@ for (const [revisions, watches] of [
 ] as const)
   test(`a backlog of ${revisions} revisions that takes minutes to arrive needs ${watches} watches`, async () => {
     const world = await FollowWorld.start(1, { isRecorded: false });
-    world.follower.kill();
+    world.standby.kill();
     for (let i = 0; i < revisions; i++) await world.put(`k${i}`, "v".repeat(600_000 / revisions));
     world.meter.calls = [];
     world.bytesPerMs = 4;
-    world.startFollower({ followLimits: { smallEventsMax: 128, requestBytesMax: 1e6 } });
+    world.startStandby({ followLimits: { smallEventsMax: 128, requestBytesMax: 1e6 } });
     await world.until(() => world.status?.revisionsCopied === revisions, "it has caught up", 170_000);
     assert.equal(world.meter.backlogs.length, watches);
     await world.world.run(5000);

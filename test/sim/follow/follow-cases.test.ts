@@ -1,12 +1,14 @@
-/** What a follower does in the situations of docs/guide/follow.md, one at a time. */
+/** What a standby does in the situations of docs/guide/follow.md, one at a time. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../../src/base/bytes.ts";
+import { FOLLOW_STATUS } from "../../../src/base/proto/follow-methods.ts";
 import * as rpc from "../../../src/base/proto/generated/rpc.ts";
 import { RequestField } from "../../../src/etcd/state/apply/raft-request.ts";
 import { listArchive } from "../../../src/recovery/backup/archive/catalog.ts";
 import { verifySnapshot } from "../../../src/recovery/offline/snapshot/snapshot-copy.ts";
+import type { GrpcMethod } from "../../../src/wire/grpc/server-call.ts";
 import { FakeCall } from "../../support/fake-call.ts";
 import { FollowWorld, keysText } from "./follow-world.ts";
 import { ENABLE_USERS, hashOf } from "./source-load.ts";
@@ -23,12 +25,12 @@ async function putMany(world: FollowWorld, count: number, value: string): Promis
 }
 
 async function restart(world: FollowWorld, config = {}): Promise<void> {
-  world.restartFollower(config);
+  world.restartStandby(config);
   await world.world.run(3000);
 }
 
 async function stopReason(world: FollowWorld): Promise<string> {
-  await world.until(() => world.status?.state === "stopped", "the follower stops");
+  await world.until(() => world.status?.state === "stopped", "the standby stops");
   world.assertOneLine();
   return world.status!.problem;
 }
@@ -38,7 +40,7 @@ function write(world: FollowWorld, field: RequestField = F.Put, request = PUT): 
   return world.world.runUntil(proposer.request(field, request, { identity: state.auth.rootInfo() }));
 }
 
-test("a follower refuses every write, sends the source none, and reads from a member that does not lead", async () => {
+test("a standby refuses every write, sends the source none, and reads from a member that does not lead", async () => {
   const world = await FollowWorld.start(1, { members: 3 });
   const refusal = { message: /read-only standby of http:\/\/s1:2379,/ };
   for (const field of [F.Put, F.Txn, F.DeleteRange, F.LeaseGrant, F.LeaseRevoke, F.AuthUserAdd, F.DowngradeInfoSet])
@@ -64,9 +66,9 @@ test("a follower refuses every write, sends the source none, and reads from a me
 test("a copy never starts without --follow, and a cluster's own data never with it", async () => {
   const world = await FollowWorld.start(1);
   await restart(world, { follow: [] });
-  assert.match(String(world.follower.end), /is a standby's copy of another cluster/);
+  assert.match(String(world.standby.end), /is a standby's copy of another cluster/);
   await restart(world, { follow: [], forceNewCluster: true });
-  assert.match(String(world.follower.end), /is a standby's copy of another cluster/);
+  assert.match(String(world.standby.end), /is a standby's copy of another cluster/);
   await restart(world);
   await world.world.runUntil(world.command("promote"));
   for (const config of [{}, { follow: [] }]) {
@@ -74,22 +76,22 @@ test("a copy never starts without --follow, and a cluster's own data never with 
     await write(world);
   }
   await restart(world);
-  assert.match(String(world.follower.end), /is no standby's copy/);
+  assert.match(String(world.standby.end), /is no standby's copy/);
 });
 
 test("a damaged record keeps the member read-only, and is rewritten once the source equals the copy", async () => {
   const world = await FollowWorld.start(1);
-  const { disk } = world.follower;
+  const { disk } = world.standby;
   const file = await world.world.runUntil(disk.open("data/member/record.json", "truncate"));
   await world.world.runUntil(file.datasync());
   await restart(world, { follow: [] });
-  assert.match(String(world.follower.end), /is a standby's copy/);
+  assert.match(String(world.standby.end), /is a standby's copy/);
   await restart(world);
   await world.untilEqual();
   assert.equal(world.status!.sourceClusterId, world.leader!.clusterId.toString(16));
 });
 
-test("hashes are equal when the follower keeps more history, and keys are compared when it keeps less", async () => {
+test("hashes are equal when the standby keeps more history, and keys are compared when it keeps less", async () => {
   const autoCompaction = { mode: "revision", retentionRevisions: 1e6 } as const;
   const world = await FollowWorld.start(1, { config: { autoCompaction, followCheckIntervalMs: 1000 } });
   await putMany(world, 20, "old");
@@ -106,11 +108,11 @@ test("hashes are equal when the follower keeps more history, and keys are compar
   assert.deepEqual({ ...world.status!.lastEqual, timeMs: 0 }, { revision: revision + 1, hash: undefined, timeMs: 0 });
 });
 
-test("without a retention of its own, a follower compacts where its source has", async () => {
+test("without a retention of its own, a standby compacts where its source has", async () => {
   const world = await FollowWorld.start(1);
   await putMany(world, 30, "v");
   await compact(world, 17);
-  await world.until(() => world.copy.state.store.compactRevision === 17, "the follower compacts", 11_000);
+  await world.until(() => world.copy.state.store.compactRevision === 17, "the standby compacts", 11_000);
 });
 
 test("mass deletions, a large revocation and new passwords cost no gap; a revision that fits no entry does", async () => {
@@ -137,7 +139,7 @@ test("mass deletions, a large revocation and new passwords cost no gap; a revisi
   assert.equal(world.status!.snapshotsCopied, 2);
 });
 
-test("a lease outlives an outage on the follower, and has its whole TTL after a promotion", async () => {
+test("a lease outlives an outage on the standby, and has its whole TTL after a promotion", async () => {
   const world = await FollowWorld.start(1);
   await world.request(F.LeaseGrant, rpc.LeaseGrantRequest.encode({ id: 7n, ttl: 10 }));
   await world.put("leased", "v", 7n);
@@ -150,7 +152,7 @@ test("a lease outlives an outage on the follower, and has its whole TTL after a 
   await world.until(() => !keysText(world.copy.state.store).includes("leased"), "the lease expires", 5000);
 });
 
-test("the backup pauses while the follower is cut off, and shows a gap after a compaction at the source", async () => {
+test("the backup pauses while the standby is cut off, and shows a gap after a compaction at the source", async () => {
   const world = await FollowWorld.start(1, { ships: true });
   const periods = async () => (await listArchive(world.archive)).histories.flatMap((history) => history.periods);
   await world.world.run(5000);
@@ -173,7 +175,7 @@ test("the backup pauses while the follower is cut off, and shows a gap after a c
   );
   assert.equal((await listArchive(world.archive)).histories.length, 1);
   assert.equal(world.logged(/the copy has a gap/), 1);
-  const { disk } = world.follower;
+  const { disk } = world.standby;
   assert.equal((await world.world.runUntil(disk.stat("data/set-aside/previous-copy.db")))!.size % 512, 32);
   await world.world.runUntil(verifySnapshot(disk, "data/set-aside/previous-copy.db"));
 });
@@ -185,11 +187,11 @@ test("a restored source that has passed the copy again is reported with the firs
   await putMany(world, 5, "before");
   await world.untilEqual();
   const whole = await world.backUpSource();
-  world.follower.kill();
+  world.standby.kill();
   await world.replaceSource({ backup });
   await putMany(world, 2, "same");
   await putMany(world, 9, "after");
-  world.startFollower();
+  world.startStandby();
   assert.match(await stopReason(world), /first difference from the copy is in key "k0", at revision 7$/);
   await compact(world);
   await restart(world);
@@ -212,11 +214,11 @@ for (const [name, revisionBump, reason] of [
     const backup = await world.backUpSource();
     await putMany(world, 5, "only in the copy");
     await world.untilEqual();
-    world.follower.kill();
+    world.standby.kill();
     await world.replaceSource(revisionBump > 0 ? { backup, revisionBump } : {});
     await world.put("other", "v");
     for (let i = 0; i < 20; i++) await putMany(world, 1, "v").then(() => compact(world));
-    world.startFollower();
+    world.startStandby();
     assert.match(await stopReason(world), reason);
     assert.match(keysText(world.copy.state.store), /only in the copy/);
   });
@@ -232,11 +234,11 @@ test("after a reset the old copy is kept, and another source does not supersede 
   await world.world.runUntil(world.command("reset"));
   await world.untilEqual();
   await world.world.run(5000);
-  assert.ok(await world.world.runUntil(world.follower.disk.stat("data/set-aside/reset-1/member/snap/db")));
+  assert.ok(await world.world.runUntil(world.standby.disk.stat("data/set-aside/reset-1/member/snap/db")));
   assert.equal((await listArchive(world.archive)).lineage.heads.length, 2);
 });
 
-test("wrong credentials stop a follower without a copy, and only pause one that has a copy", async () => {
+test("wrong credentials stop a standby without a copy, and only pause one that has a copy", async () => {
   const world = await FollowWorld.start(1);
   for (const request of ENABLE_USERS) await world.request(...request);
   const { password } = world;
@@ -251,12 +253,12 @@ test("wrong credentials stop a follower without a copy, and only pause one that 
   assert.match(world.status!.problem, /authentication failed.*--join-user/);
   assert.ok(world.copy.isPublished);
   assert.match(String((await world.world.runUntil(world.command("promote"))).refusal), /could not be verified/);
-  world.follower.wipe();
+  world.standby.wipe();
   await restart(world);
-  assert.match(String(world.follower.end), /cannot follow: .*authentication failed/);
+  assert.match(String(world.standby.end), /cannot follow: .*authentication failed/);
 });
 
-test("a follower whose quota is full loses no revision, and continues with a larger one", async () => {
+test("a standby whose quota is full loses no revision, and continues with a larger one", async () => {
   const world = await FollowWorld.start(1, { config: { quotaBackendBytes: 100_000, autoMaintenance: false } });
   const deletion = rpc.DeleteRangeRequest.encode({ key: utf8("k1") });
   for (let i = 0; i < 100; i++) {
@@ -265,7 +267,7 @@ test("a follower whose quota is full loses no revision, and continues with a lar
     );
     await world.world.runUntil(Promise.all([...puts, world.propose(F.DeleteRange, deletion)]));
   }
-  await world.until(() => /NOSPACE/.test(world.status!.problem), "the follower names its alarm");
+  await world.until(() => /NOSPACE/.test(world.status!.problem), "the standby names its alarm");
   world.assertOneLine();
   await restart(world, { quotaBackendBytes: 1e7 });
   const disarm = { action: rpc.AlarmAction.DEACTIVATE, memberID: world.copy.memberId, alarm: rpc.AlarmType.NOSPACE };
@@ -306,11 +308,11 @@ for (const isDown of [false, true])
       await world.put("leased", "v", 7n);
       if (i === 1) break;
       await world.untilEqual();
-      if (isDown) world.follower.kill();
+      if (isDown) world.standby.kill();
       await world.request(F.LeaseRevoke, rpc.LeaseRevokeRequest.encode({ id: 7n }));
     }
-    if (isDown) world.startFollower();
-    await world.until(() => world.status?.revision === 7, "the follower has the key");
+    if (isDown) world.startStandby();
+    await world.until(() => world.status?.revision === 7, "the standby has the key");
     assert.equal(world.copy.state.lessor.lookup(7n)!.ttlSeconds, 3600);
   });
 
@@ -320,7 +322,7 @@ test("users that a restore has changed are copied, although their revision is th
   await world.request(F.AuthRoleAdd, rpc.AuthRoleAddRequest.encode({ name: "old" }));
   await world.untilEqual();
   await world.world.run(1000);
-  world.follower.kill();
+  world.standby.kill();
   await world.replaceSource({ backup });
   await world.request(F.AuthRoleAdd, rpc.AuthRoleAddRequest.encode({ name: "fresh" }));
   await restart(world);
@@ -347,26 +349,26 @@ test("a promotion whose caller has left changes nothing", async () => {
   await world.untilEqual();
 });
 
-test("a follower cannot be used as a source", async () => {
+test("a standby cannot be used as a source", async () => {
   const world = await FollowWorld.start(1);
-  const { member } = world.sources[0]!.running!;
-  member.follower = world.copy.follower;
+  const { methods } = world.sources[0]!.running!;
+  (methods as Map<string, GrpcMethod>).set(FOLLOW_STATUS.path, world.standby.running!.methods.get(FOLLOW_STATUS.path)!);
   await restart(world);
   assert.match(world.status!.problem, /is a standby itself/);
 });
 
-test("revisions that a frozen follower has missed are not given the time at which it woke up", async () => {
+test("revisions that a frozen standby has missed are not given the time at which it woke up", async () => {
   const world = await FollowWorld.start(1);
   await world.world.run(1000);
-  assert.equal(world.copy.follower!.isLateAfter(4), false);
-  world.follower.process.stop();
+  assert.equal(world.copy.features.source!.isLateAfter(4), false);
+  world.standby.process.stop();
   await world.put("missed", "v");
   await world.world.run(8000);
-  world.follower.process.continue();
+  world.standby.process.continue();
   await world.untilEqual();
   await world.world.run(2000);
   assert.deepEqual(
-    [4, 5].map((revision) => world.copy.follower!.isLateAfter(revision)),
+    [4, 5].map((revision) => world.copy.features.source!.isLateAfter(revision)),
     [true, false],
   );
 });

@@ -1,4 +1,4 @@
-/** A power failure of the follower within each step that replaces its files. SIM_EVERY=1 tries every disk operation. */
+/** A power failure of the standby within each step that replaces its files. SIM_EVERY=1 tries every disk operation. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { CompactionRequest } from "../../../src/base/proto/generated/rpc.ts";
@@ -18,18 +18,18 @@ const isFollowing = (world: FollowWorld): boolean => world.status?.state === "fo
 const STEPS: Record<string, Step> = {
   "the first copy": {
     async begin(world) {
-      world.follower.wipe();
-      world.startFollower();
+      world.standby.wipe();
+      world.startStandby();
     },
     isDone: isFollowing,
     check: (world) => world.untilEqual(),
   },
   "a new snapshot": {
     async begin(world) {
-      world.follower.kill();
+      world.standby.kill();
       for (const key of ["d", "e"]) await world.put(key, "missed");
       await world.request(RequestField.Compaction, CompactionRequest.encode({ revision: 6 }));
-      world.startFollower();
+      world.startStandby();
     },
     isDone: isFollowing,
     check: (world) => world.untilEqual(),
@@ -38,7 +38,7 @@ const STEPS: Record<string, Step> = {
     async begin(world) {
       await world.replaceSource();
       await world.put("new", "v");
-      await world.until(() => world.status?.state === "stopped", "the follower stops");
+      await world.until(() => world.status?.state === "stopped", "the standby stops");
       void world.command("reset");
     },
     isDone: isFollowing,
@@ -46,7 +46,7 @@ const STEPS: Record<string, Step> = {
       await world.world.run(3000);
       if (world.status?.state === "stopped") await world.world.runUntil(world.command("reset"));
       await world.untilEqual();
-      assert.ok(await world.world.runUntil(world.follower.disk.stat("data/set-aside/reset-1/member/snap/db")));
+      assert.ok(await world.world.runUntil(world.standby.disk.stat("data/set-aside/reset-1/member/snap/db")));
     },
   },
   "a promotion without the source": {
@@ -56,7 +56,7 @@ const STEPS: Record<string, Step> = {
     },
     isDone: (world) => world.status === undefined,
     async check(world) {
-      await world.until(() => world.follower.running?.member.isPublished === true, "the member serves");
+      await world.until(() => world.standby.running?.member.isPublished === true, "the member serves");
       if (world.status !== undefined) await world.world.runUntil(world.command("promote"));
       assert.equal(world.status, undefined);
       assert.ok(world.copy.state.store.revision > 1e9, "it is never writable at its old revision");
@@ -66,19 +66,19 @@ const STEPS: Record<string, Step> = {
 };
 
 for (const [name, step] of Object.entries(STEPS))
-  test(`a follower survives a power failure during ${name}`, async () => {
+  test(`a standby survives a power failure during ${name}`, async () => {
     let crashes = 0;
     for (let operation = 1; ; operation += STRIDE, crashes++) {
       const world = await FollowWorld.start(operation);
       await step.begin(world);
       let isDead = false;
-      world.follower.disk.dieAt(world.follower.disk.operations + operation, () => {
+      world.standby.disk.dieAt(world.standby.disk.operations + operation, () => {
         isDead = true;
       });
       await world.until(() => isDead || step.isDone(world), `operation ${operation}`);
       if (!isDead) break;
-      world.follower.kill({ powerLoss: true });
-      world.startFollower();
+      world.standby.kill({ powerLoss: true });
+      world.startStandby();
       await step.check(world);
     }
     assert.ok(crashes >= 5, `${crashes} crashes`);

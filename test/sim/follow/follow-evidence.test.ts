@@ -35,7 +35,7 @@ for (const [where, key, isDeleted] of [
     const backup = await world.backUpSource();
     await putOften(world, "precious", 5);
     await world.untilEqual();
-    world.follower.kill();
+    world.standby.kill();
     await world.replaceSource({ backup });
     // The log must have overtaken the old one, as after a rollback of the whole machine.
     for (let i = 0; i < 20; i++) await remove(world, "missing");
@@ -43,12 +43,12 @@ for (const [where, key, isDeleted] of [
     await compact(world);
     if (isDeleted) await remove(world, key);
     for (let start = 0; start < 2; start++) {
-      world.startFollower();
+      world.startStandby();
       await world.world.run(10_000);
       assert.equal(world.status!.state, "stopped");
       assert.match(world.status!.problem, new RegExp(`wiped or restored: .* in key "${key}"`));
       assert.match(keysText(world.copy.state.store), /precious/);
-      world.follower.kill();
+      world.standby.kill();
     }
   });
 
@@ -57,13 +57,13 @@ test("a standby continues after a gap in which one key took every revision, and 
   for (const key of ["d", "e", "e"]) await world.put(key, "v");
   await remove(world, "d");
   await world.untilEqual();
-  world.follower.kill();
+  world.standby.kill();
   await putOften(world, "a", 10);
   for (const key of ["b", "c"]) await remove(world, key);
   await compact(world);
   await world.put("c", "again");
   await remove(world, "e");
-  world.startFollower();
+  world.startStandby();
   await world.untilEqual();
   assert.match(world.log.text(200), /the copy has a gap.*keys-gone\W+2\b.*set-aside\/previous-copy\.db/);
 });
@@ -89,15 +89,15 @@ test("a standby keeps the keys that are gone after a gap through all later gaps,
   await remove(world, "deleted");
   await world.untilEqual();
   for (const gone of [["lost", "reused"], ["lost later"], [], [], []]) {
-    world.follower.kill();
+    world.standby.kill();
     for (const key of gone) await remove(world, key);
     await world.put("reused", "second");
     await putOften(world, "a", 10);
     await compact(world);
-    world.startFollower();
+    world.startStandby();
     await world.untilEqual();
   }
-  const { disk: fileSystem, process: clock } = world.follower;
+  const { disk: fileSystem, process: clock } = world.standby;
   const read = async (name: string): Promise<string[]> => {
     const bolt = await OfflineBolt.open({ fileSystem, clock, path: `data/set-aside/${name}` });
     const found: string[] = [];

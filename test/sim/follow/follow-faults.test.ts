@@ -1,4 +1,4 @@
-/** A follower under random load and faults on both sides. SIM_SEED and SIM_SEEDS choose other runs. */
+/** A standby under random load and faults on both sides. SIM_SEED and SIM_SEEDS choose other runs. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { seedOr } from "../lone-member.ts";
@@ -7,7 +7,7 @@ import { randomRequests } from "./source-load.ts";
 
 const STEPS = 60;
 
-/** Mostly the new source passes the old revision before the follower sees it again. */
+/** Mostly the new source passes the old revision before the standby sees it again. */
 async function replaceUnseen(world: FollowWorld, backup: SourceBackup): Promise<void> {
   const { random } = world;
   const ways = [{}, { backup }, { backup }, { backup, revisionBump: 1000 }, { backup, token: "other" }];
@@ -20,24 +20,24 @@ async function replaceUnseen(world: FollowWorld, backup: SourceBackup): Promise<
 
 /** Resolves to whether the source was wiped or restored. */
 async function disturb(world: FollowWorld, mayRestore: boolean): Promise<boolean> {
-  const { random, follower, sources } = world;
+  const { random, standby, sources } = world;
   let backup: SourceBackup | undefined;
   let [isDown, isReplaced] = [false, false];
-  const crashFollower = (): void => {
-    follower.kill({ powerLoss: random.chance(0.5) });
+  const crashStandby = (): void => {
+    standby.kill({ powerLoss: random.chance(0.5) });
     isDown = true;
   };
   for (let step = 0; step < STEPS; step++) {
     if (world.leader !== undefined)
       for (const request of randomRequests(world)) world.propose(...request).catch(() => undefined);
     await world.world.run(random.chance(0.1) ? 3000 : random.integer(200));
-    if (!isDown) assert.equal(follower.end, undefined);
+    if (!isDown) assert.equal(standby.end, undefined);
     if (isDown && random.chance(0.3)) {
       isDown = false;
-      world.startFollower();
-    } else if (!isDown && random.chance(0.06)) crashFollower();
+      world.startStandby();
+    } else if (!isDown && random.chance(0.06)) crashStandby();
     else if (!isDown && random.chance(0.08))
-      follower.disk.dieAt(follower.disk.operations + random.integer(80), crashFollower);
+      standby.disk.dieAt(standby.disk.operations + random.integer(80), crashStandby);
     if (random.chance(world.isCut ? 0.2 : 0.02)) world.isCut = !world.isCut;
     if (random.chance(0.04)) {
       const node = sources[random.integer(sources.length)]!;
@@ -53,8 +53,8 @@ async function disturb(world: FollowWorld, mayRestore: boolean): Promise<boolean
     }
   }
   world.isCut = false;
-  if (!isDown) crashFollower();
-  world.startFollower();
+  if (!isDown) crashStandby();
+  world.startStandby();
   return isReplaced;
 }
 
@@ -62,11 +62,11 @@ const first = seedOr(1);
 const seeds = Array.from({ length: Number(process.env.SIM_SEEDS ?? 6) }, (_, i) => first + i);
 
 for (const seed of seeds)
-  test(`a follower equals its source at its revision, or has stopped after a restore and says why (SIM_SEED=${seed})`, async () => {
+  test(`a standby equals its source at its revision, or has stopped after a restore and says why (SIM_SEED=${seed})`, async () => {
     const config = { followCheckIntervalMs: seed % 3 === 0 ? 1000 : 3_600_000 };
     const world = await FollowWorld.start(seed, { members: seed % 4 < 2 ? 1 : 3, config });
     const isReplaced = await disturb(world, seed % 2 === 0);
-    await world.until(() => ["following", "stopped"].includes(world.status?.state ?? ""), "the follower settles");
+    await world.until(() => ["following", "stopped"].includes(world.status?.state ?? ""), "the standby settles");
     await world.world.run(5000);
     world.assertOneLine();
     if (world.status!.state === "stopped") {

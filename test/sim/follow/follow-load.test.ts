@@ -31,33 +31,33 @@ function cutFor(world: FollowWorld, ms: number): void {
 const FAULTS: Record<string, Fault> = {
   "is frozen": {
     quietMs: 70_000,
-    strike({ follower: { process }, world }) {
+    strike({ standby: { process }, world }) {
       process.stop();
       world.setTimer(55_000, () => process.continue());
     },
   },
-  "is killed in a loop": { quietMs: RESTART_MS, strike: (world) => world.restartFollower() },
+  "is killed in a loop": { quietMs: RESTART_MS, strike: (world) => world.restartStandby() },
   "loses power": {
     quietMs: 20_000,
     strike(world) {
-      world.powerless.add(world.follower.process);
-      world.restartFollower();
+      world.powerless.add(world.standby.process);
+      world.restartStandby();
     },
   },
   "has a disk that hangs": {
     quietMs: 70_000,
-    strike: ({ follower }) => follower.disk.inject({ operations: DISK_OPERATIONS, stallMs: 55_000, times: 2 }),
+    strike: ({ standby }) => standby.disk.inject({ operations: DISK_OPERATIONS, stallMs: 55_000, times: 2 }),
   },
   "has a full disk": {
     quietMs: 40_000,
-    strike({ follower, world }) {
-      follower.disk.capacityBytes = follower.disk.usedBytes;
-      world.setTimer(25_000, () => (follower.disk.capacityBytes = Infinity));
+    strike({ standby, world }) {
+      standby.disk.capacityBytes = standby.disk.usedBytes;
+      world.setTimer(25_000, () => (standby.disk.capacityBytes = Infinity));
     },
   },
   "cannot store a snapshot": {
     quietMs: 70_000,
-    strike: ({ follower }) => follower.disk.inject({ operations: ["write"], path: "snap/tmp", code: "EIO" }),
+    strike: ({ standby }) => standby.disk.inject({ operations: ["write"], path: "snap/tmp", code: "EIO" }),
   },
   "is cut off": { quietMs: 70_000, strike: (world) => cutFor(world, 50_000) },
   "has a flapping link": { quietMs: 8000, strike: (world) => cutFor(world, 600) },
@@ -69,9 +69,9 @@ async function busyWorld(seed: number): Promise<{ world: FollowWorld; stopLoad()
   await world.startSources();
   for (let i = 0; i < 4; i++) await world.put(`large${i}`, "v".repeat(20_000));
   if (seed % 2 === 1) {
-    world.startFollower();
+    world.startStandby();
     await world.untilEqual();
-    world.follower.kill();
+    world.standby.kill();
   }
   let seconds = 0;
   const load = world.world.setRepeating(1000, () => {
@@ -83,7 +83,7 @@ async function busyWorld(seed: number): Promise<{ world: FollowWorld; stopLoad()
   await world.world.run(31_000);
   Object.assign(world, { stockBytes: DATABASE_BYTES, bytesPerMs: 200 });
   world.meter.calls = [];
-  world.startFollower();
+  world.startStandby();
   return { world, stopLoad: () => load.cancel() };
 }
 
@@ -95,7 +95,7 @@ async function endure(world: FollowWorld, faults: readonly Fault[]): Promise<voi
   };
   for (const endMs = world.world.now() + RUN_MS; world.world.now() < endMs; await world.world.run(100)) {
     // As a supervisor does.
-    if (world.follower.end !== undefined) world.restartFollower();
+    if (world.standby.end !== undefined) world.restartStandby();
     for (const [i, fault] of faults.entries()) {
       if (world.world.now() < dueMs[i]!) continue;
       dueMs[i] = world.world.now() + fault.quietMs;
@@ -151,13 +151,13 @@ for (const [i, pair] of pairs.entries())
     );
     stopLoad();
     // The standby loses power, without closing its connections.
-    world.powerless.add(world.follower.process);
-    world.follower.kill();
+    world.powerless.add(world.standby.process);
+    world.standby.kill();
     await world.world.run(60_000);
     assert.deepEqual(world.meter.open, []);
     assert.equal(world.leader!.hub.streamCount, 0);
     assertBounded(world, pair.includes("loses power"));
-    world.follower.disk.capacityBytes = Infinity;
-    world.startFollower();
+    world.standby.disk.capacityBytes = Infinity;
+    world.startStandby();
     await world.untilEqual();
   });

@@ -15,7 +15,7 @@ async function behind(kind: ProxyOptions["kind"], members = 1): Promise<FollowWo
   world.proxy = { kind, backends: () => world.sources };
   await world.startSources();
   await world.put("first", "v");
-  world.startFollower();
+  world.startStandby();
   return world;
 }
 
@@ -31,7 +31,7 @@ const promote = (world: FollowWorld): Promise<Record<string, unknown>> =>
 test("a gRPC proxy is refused before anything is copied", async () => {
   const world = await behind("grpc-proxy");
   await world.world.run(3000);
-  assert.match(String(world.follower.end), /cannot follow: http:\/\/proxy:2379 is a gRPC proxy/);
+  assert.match(String(world.standby.end), /cannot follow: http:\/\/proxy:2379 is a gRPC proxy/);
   assert.equal(world.meter.of("Snapshot").length, 0);
 });
 
@@ -50,10 +50,10 @@ test("a standby stops if the source was restored behind a balancer, and overtook
   const backup = await world.backUpSource();
   for (let i = 0; i < 5; i++) await world.put(`lost${i}`, "v");
   await world.untilEqual();
-  world.follower.process.stop();
+  world.standby.process.stop();
   await world.replaceSource({ backup });
   for (let i = 0; i < 8; i++) await world.put(`new${i}`, "v");
-  world.follower.process.continue();
+  world.standby.process.continue();
   await assertStopsUnmixed(world);
 });
 
@@ -87,7 +87,7 @@ async function withTwoReplaced(hidden: readonly string[] = []): Promise<FollowWo
 
 test("a standby follows the members that have replaced those of --follow, also after a restart, and names the stale URLs", async () => {
   const world = await withTwoReplaced();
-  world.restartFollower();
+  world.restartStandby();
   await world.put("later", "v");
   await world.untilEqual();
   assert.deepEqual(world.status!.staleUrls, ["http://s1:2379", "http://s2:2379"]);

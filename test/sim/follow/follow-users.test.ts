@@ -107,7 +107,7 @@ const REFUSED = /authentication failed/;
 async function call(world: FollowWorld, path: string, token?: string, message?: Uint8Array): Promise<FakeCall> {
   const metadata = (name: string): string | undefined => (name === "token" ? token : undefined);
   const made = Object.assign(new FakeCall(), { method: path, metadata });
-  const method = world.follower.running!.methods.get(path)!;
+  const method = world.standby.running!.methods.get(path)!;
   if (method.kind === "unary") method.handle(made, message!);
   else method.open(made);
   await world.until(() => message === undefined || made.finished, "a response");
@@ -175,18 +175,18 @@ test("an old password ends even if it was the standby's own, so that no snapshot
   await world.world.run(16_000);
   await assert.rejects(logIn(world, "alice"), REFUSED);
   // The way out if another cluster, with other users, has taken the source's address.
-  world.restartFollower({ followForgetProtection: true });
+  world.restartStandby({ followForgetProtection: true });
   await world.world.run(5000);
   await logIn(world, "root", ROOT_PASSWORD);
 });
 
 test("an old password ends while the standby takes a snapshot to close a gap", async () => {
   const world = await withUsers();
-  world.follower.kill();
+  world.standby.kill();
   for (const value of ["1", "2"]) await world.put("a", value);
   await world.request(F.Compaction, rpc.CompactionRequest.encode({ revision: world.leader!.state.store.revision }));
   world.bytesPerMs = 2;
-  world.startFollower();
+  world.startStandby();
   await world.until(() => world.status?.snapshot !== undefined, "a snapshot starts");
   await changeSlowly(world, "alice");
   await world.world.run(500);
@@ -208,8 +208,8 @@ for (const record of ["of 0.5.0", "that is damaged"])
       const world = await FollowWorld.start(1, { config: open });
       if (evidence === "users in the copy") await world.request(...addUser("alice"));
       await world.untilEqual();
-      world.follower.kill();
-      const { disk } = world.follower;
+      world.standby.kill();
+      const { disk } = world.standby;
       const [text] = utf8Text(disk.contents("data/member/record.json")).split("\n");
       const { hasUsers, accessLevel, ...old } = JSON.parse(text!).follow;
       assert.deepEqual([hasUsers, accessLevel], [false, 0]);
@@ -217,9 +217,9 @@ for (const record of ["of 0.5.0", "that is damaged"])
       const stored = record === "of 0.5.0" ? JSON.stringify(old) : "{";
       await world.world.runUntil(writeSmallFile(disk, "data/member/follow.json", stored));
       const isClosedWith = async (config: object): Promise<boolean> => {
-        world.restartFollower(config);
+        world.restartStandby(config);
         await world.world.run(3000);
-        return world.copy.follower!.exposure !== undefined;
+        return world.copy.features.source!.exposure !== undefined;
       };
       world.isCut = true;
       const flags = { "a login": { joinUser: "root" }, "a certificate": { joinCert: "client.crt" } }[evidence] ?? {};

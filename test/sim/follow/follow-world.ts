@@ -18,6 +18,7 @@ import type { Store } from "../../../src/etcd/state/mvcc/store.ts";
 import { ContinuousBackup } from "../../../src/features/backup/continuous-backup.ts";
 import { loadAccounts, userChanges } from "../../../src/features/standby/rules/user-changes.ts";
 import type { SourceLink } from "../../../src/features/standby/source-link.ts";
+import type { Standby } from "../../../src/features/standby/standby.ts";
 import { PROMOTING } from "../../../src/features/standby/standby.ts";
 import { Archive } from "../../../src/recovery/backup/archive/archive.ts";
 import { restoreSnapshot } from "../../../src/recovery/backup/restore/snapshot-source.ts";
@@ -61,7 +62,7 @@ export class FollowWorld implements LinkWorld {
   readonly log: LogRing = new LogRing();
   readonly random: SeededRandom;
   readonly sources: SimulatedNode[];
-  readonly follower: SimulatedNode;
+  readonly standby: SimulatedNode;
   readonly calls: string[] = [];
   readonly objects: Map<string, Uint8Array> = new Map();
   readonly archive: Archive = new Archive(new MemoryStore(this.objects));
@@ -79,7 +80,7 @@ export class FollowWorld implements LinkWorld {
   readonly #isRecorded: boolean;
   readonly #network: SimulatedNetwork;
   readonly #lines: Line[] = [new Map([[1, ""]])];
-  /** The revisions that the follower has served under each of its cluster IDs. */
+  /** The revisions that the standby has served under each of its cluster IDs. */
   readonly #served = new Map<bigint, Line>();
 
   constructor(seed: number, options: WorldOptions = {}) {
@@ -90,18 +91,19 @@ export class FollowWorld implements LinkWorld {
     const names = ["s1", "s2", "s3"].slice(0, options.members ?? 1);
     const initialCluster = new Map(names.map((name) => [name, [`http://${name}:2380`]]));
     this.sources = names.map((name) => this.#source(name, { initialCluster }));
-    this.follower = this.#node("follower", {
+    this.standby = this.#node("standby", {
       follow: names.map((name) => `http://${name}:2379`),
       joinUser: "root",
       followLimits: { smallEventsMax: 3, requestBytesMax: 200 },
       ...options.config,
     });
-    this.follower.onStart = ({ member }) => {
+    this.standby.onStart = ({ member }) => {
       if (!this.#served.has(member.clusterId)) this.#served.set(member.clusterId, new Map());
-      const isCopy = (): boolean => member.follower !== undefined && member.follower.status().problem !== PROMOTING;
+      const isCopy = (): boolean =>
+        member.features.source !== undefined && standbyOf(member)!.status().problem !== PROMOTING;
       this.#record(member, this.#served.get(member.clusterId)!, isCopy);
       const writer = new StoreWriter(new MemoryStore(this.objects, () => sleep(member.clock, 5)));
-      if (options.ships) member.features.add(new ContinuousBackup(member, this.follower.disk, { writer }));
+      if (options.ships) member.features.add(new ContinuousBackup(member, this.standby.disk, { writer }));
     };
   }
 
@@ -118,12 +120,12 @@ export class FollowWorld implements LinkWorld {
     return node;
   }
 
-  /** A source with a few keys, and a follower that has them. */
+  /** A source with a few keys, and a standby that has them. */
   static async start(...options: ConstructorParameters<typeof FollowWorld>): Promise<FollowWorld> {
     const world = new FollowWorld(...options);
     await world.startSources();
     for (const key of ["a", "b", "c"]) await world.put(key, "first");
-    world.startFollower();
+    world.startStandby();
     await world.untilEqual();
     return world;
   }
@@ -153,7 +155,7 @@ export class FollowWorld implements LinkWorld {
     for (const served of this.#served.values())
       assert.ok(
         this.#lines.some((line) => [...served].every(([revision, keys]) => line.get(revision) === keys)),
-        "the follower has served only states of one history of the source",
+        "the standby has served only states of one history of the source",
       );
   }
 
@@ -165,21 +167,21 @@ export class FollowWorld implements LinkWorld {
   }
 
   get copy(): Member {
-    return this.follower.running!.member;
+    return this.standby.running!.member;
   }
 
   get status(): FollowStatus | undefined {
-    return this.follower.running?.member.follower?.status();
+    return this.standby.running && standbyOf(this.standby.running.member)?.status();
   }
 
   logged(message: RegExp): number {
-    return this.log.lines.filter((line) => line.node === "follower" && message.test(line.message)).length;
+    return this.log.lines.filter((line) => line.node === "standby" && message.test(line.message)).length;
   }
 
   async until(condition: () => boolean, what: string, withinMs = 120_000): Promise<void> {
     const endMs = this.world.now() + withinMs;
     await this.world.runWhile(() => this.world.now() < endMs && !condition());
-    assert.ok(condition(), `${what}: ${JSON.stringify(this.status)} ${this.follower.end}\n${this.log.text(15)}`);
+    assert.ok(condition(), `${what}: ${JSON.stringify(this.status)} ${this.standby.end}\n${this.log.text(15)}`);
   }
 
   startSource(node: SimulatedNode): void {
@@ -192,17 +194,17 @@ export class FollowWorld implements LinkWorld {
     await this.until(() => isUp() && this.leader !== undefined, "the source starts");
   }
 
-  /** Kills the follower and starts it again. */
-  restartFollower(config: Partial<MemberConfig> = {}): void {
-    this.follower.kill();
-    this.startFollower(config);
+  /** Kills the standby and starts it again. */
+  restartStandby(config: Partial<MemberConfig> = {}): void {
+    this.standby.kill();
+    this.startStandby(config);
   }
 
-  /** If the start is refused, `follower.end` has the reason. */
-  startFollower(config: Partial<MemberConfig> = {}): void {
-    const { follower } = this;
+  /** If the start is refused, `standby.end` has the reason. */
+  startStandby(config: Partial<MemberConfig> = {}): void {
+    const { standby } = this;
     const environment = (usual: RepairEnvironment): RepairEnvironment => {
-      const { process } = follower;
+      const { process } = standby;
       const dial = async (endpoint: string): Promise<SourceLink> => {
         await sleep(process, this.isCut ? 3000 : 1);
         const node = this.sources.find(({ name }) => endpoint.includes(name));
@@ -214,8 +216,8 @@ export class FollowWorld implements LinkWorld {
       };
       return { ...usual, sourceDialer: { dial, password: () => this.password } };
     };
-    follower.start({ config, ports: { environment, isDialed: async () => false } }).catch((error: Error) => {
-      follower.end = error;
+    standby.start({ config, ports: { environment, isDialed: async () => false } }).catch((error: Error) => {
+      standby.end = error;
     });
   }
 
@@ -233,7 +235,7 @@ export class FollowWorld implements LinkWorld {
     return this.request(RequestField.Put, PutRequest.encode({ key: utf8(key), value: utf8(value), lease }));
   }
 
-  /** Waits until the follower's keys, leases and users equal the source's. */
+  /** Waits until the standby's keys, leases and users equal the source's. */
   async untilEqual(): Promise<void> {
     const isEqual = (): boolean => {
       const theirs = this.leader?.state;
@@ -244,7 +246,7 @@ export class FollowWorld implements LinkWorld {
       return userChanges(loadAccounts(own.backend), loadAccounts(theirs.backend)).length === 0;
     };
     for (let i = 0; i < 1500 && !isEqual(); i++) await this.world.run(100);
-    await this.until(isEqual, "the follower reaches its source", 0);
+    await this.until(isEqual, "the standby reaches its source", 0);
     assert.equal(keysText(this.copy.state.store), keysText(this.leader!.state.store));
     this.assertOneLine();
   }
@@ -349,7 +351,7 @@ export class FollowWorld implements LinkWorld {
     request: object = {},
     call: FakeCall = new FakeCall(),
   ): Promise<Record<string, unknown>> {
-    const { methods, gate, member } = this.follower.running!;
+    const { methods, gate, member } = this.standby.running!;
     const { path } = name === "promote" ? FOLLOW_PROMOTE : FOLLOW_RESET;
     const method = methods.get(path)!;
     const { identify } = gate;
@@ -372,4 +374,8 @@ export function keysText(store: Store): string {
 export function leasesOf({ lessor }: Member["state"], ttls: "all" | "with keys"): Map<bigint, number> {
   const leases = wholeJob(lessor.list(1000));
   return new Map(leases.map(({ id, keys, ttlSeconds }) => [id, ttls === "all" || keys?.size ? ttlSeconds : 0]));
+}
+
+function standbyOf(member: Member): Standby | undefined {
+  return member.features.source as Standby | undefined;
 }

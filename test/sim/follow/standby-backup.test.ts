@@ -39,7 +39,7 @@ async function afterOutage(during: (world: FollowWorld) => Promise<void>) {
 }
 
 async function restart(world: FollowWorld): Promise<void> {
-  world.restartFollower();
+  world.restartStandby();
 }
 
 test("the time in which a standby was cut off is an outage, with or without a restart", async () => {
@@ -71,7 +71,7 @@ test("after a downgrade of the source, the copy and a replay of its archive have
   await world.until(() => world.copy.state.versions().storage === "3.6.0", "the copy is downgraded");
   await world.world.run(5000);
   const { id, bases, end } = (await listArchive(world.archive)).histories[0]!;
-  const { disk, logger } = world.follower;
+  const { disk, logger } = world.standby;
   const environment = { fileSystem: disk, clock: world.world, logger, resolve: async () => "10.0.0.1" };
   const replay = async (): Promise<(number | undefined)[]> => {
     const database = await openBase(environment, world.archive, bases[0]!, "replayed.db", {});

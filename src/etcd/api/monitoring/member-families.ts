@@ -6,7 +6,6 @@
 import { idHex } from "../../../base/bytes.ts";
 import type { CatchUp } from "../../../base/catch-up.ts";
 import { MetricFamilies, type Sample } from "../../../base/metric-families.ts";
-import { followFamilies } from "../../../features/standby/follow-families.ts";
 import type { TransportMetrics } from "../../../wire/server/transport-metrics.ts";
 import type { WithSecondOpinionPolicy } from "../../../wire/tls/second-opinion-policy.ts";
 import { clientUrlsOf } from "../../../wire/tls/unused-protection.ts";
@@ -48,7 +47,6 @@ export function memberMetricFamilies(running: MonitoredMember, sources: MetricSo
   maintenanceFamilies(families, running.member.metrics.maintenance);
   adviceFamilies(families, running.member.config.configFile);
   damageFamilies(families, running.member);
-  followFamilies(families, running.member);
   v2Families(families);
   grpcFamilies(families, sources.transport);
   peerFamilies(families, running.member, sources.peers);

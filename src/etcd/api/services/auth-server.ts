@@ -55,10 +55,10 @@ export class MemberAuthServer implements AuthServer {
 }
 
 /** Adapts a member to the `LoginServer` interface that `Authenticator` needs. */
-export function loginServer(member: Pick<Member, "follower" | "linearizableRead" | "proposer">): LoginServer {
+export function loginServer(member: Pick<Member, "features" | "linearizableRead" | "proposer">): LoginServer {
   return {
     get authority() {
-      return member.follower?.passwords;
+      return member.features.source?.passwords;
     },
     linearizableRead: (caller) => member.linearizableRead(caller),
     async propose(field, body, span): Promise<AuthOutcome> {

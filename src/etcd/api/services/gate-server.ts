@@ -5,8 +5,6 @@
 
 import { type EtcdError, throwRefusal } from "../../../base/errors/etcd-error.ts";
 import type { Timer } from "../../../base/io/clock.ts";
-import type { StandbyHost } from "../../../features/standby/standby-calls.ts";
-import { refuseWithoutCopy } from "../../../features/standby/standby-calls.ts";
 import type { ServerCall } from "../../../wire/grpc/server-call.ts";
 import type { Member } from "../../member/member.ts";
 import { NONE } from "../../raft/types.ts";
@@ -23,24 +21,22 @@ import type { Authenticator } from "./auth/authenticator.ts";
 
 /** After this many election timeouts without a leader, streams that require a leader are failed. */
 const NO_LEADER_TIMEOUTS = 3;
-/** A lease renewal is the only write that is not a Raft proposal, so a read-only standby must reject it here. */
-const KEEP_ALIVE = "/etcdserverpb.Lease/LeaseKeepAlive";
 
-type GateHost = StandbyHost &
-  Pick<
-    Member,
-    | "appliedIndex"
-    | "clock"
-    | "config"
-    | "damage"
-    | "features"
-    | "isLeader"
-    | "leader"
-    | "node"
-    | "outOfSpace"
-    | "raft"
-    | "slowRequests"
-  >;
+type GateHost = Pick<
+  Member,
+  | "appliedIndex"
+  | "clock"
+  | "config"
+  | "damage"
+  | "features"
+  | "isLeader"
+  | "leader"
+  | "node"
+  | "outOfSpace"
+  | "raft"
+  | "slowRequests"
+  | "state"
+>;
 
 export class GateServer implements CallGate {
   readonly admission: CallAdmission;
@@ -63,10 +59,7 @@ export class GateServer implements CallGate {
     this.admission = new CallAdmission({
       hasLeader: () => member.leader !== NONE && this.#stuckTimeouts < NO_LEADER_TIMEOUTS,
       isLearner: () => member.state.cluster.isLocalMemberLearner,
-      refusal: (method) =>
-        refuseWithoutCopy(member, method) ??
-        (method === KEEP_ALIVE ? member.follower?.refusal : undefined) ??
-        member.features.refuseCall(method),
+      refusal: (method) => member.features.refuseCall(method),
     });
     this.timing = {
       now: () => member.clock.now(),

@@ -1,7 +1,6 @@
 /** Adapts a member to the `HealthSource` interface of the HTTP health endpoints. */
 
 import { AlarmType, RangeRequest } from "../../../base/proto/generated/rpc.ts";
-import { type StandbyHost, standbyProblem } from "../../../features/standby/standby-calls.ts";
 import { reportedAlarms } from "../../member/apply/no-space-alarm.ts";
 import { requestTimeoutMs } from "../../member/config/member-config.ts";
 import type { Member } from "../../member/member.ts";
@@ -11,7 +10,10 @@ import { rangeAttributes } from "../grpc/call-spans.ts";
 import type { HealthSource } from "../http/health.ts";
 import { loggedRead } from "./logged-read.ts";
 
-type ProbeHost = StandbyHost & Pick<Member, "clock" | "config" | "metrics" | "misplacement" | "reads" | "tracer">;
+type ProbeHost = Pick<
+  Member,
+  "clock" | "config" | "features" | "state" | "metrics" | "misplacement" | "reads" | "tracer"
+>;
 type HealthHost = ProbeHost & Pick<Member, "damage" | "leader" | "memberId" | "outOfSpace">;
 
 export function healthSource(member: HealthHost): HealthSource {
@@ -53,9 +55,8 @@ export function probeRead(member: ProbeHost, serializable: boolean): Promise<str
       serve(serializable ? undefined : member.misplacement);
       return;
     }
-    // A standby that has a problem is likewise live but not ready. A restart would only make its initial copy of the
-    // source cluster start over, and would not help a standby that has stopped following.
-    const problem = standbyProblem(member);
+    // A member that a feature finds unhealthy is likewise live but not ready: a restart would not help.
+    const problem = member.features.unhealthyReason();
     if (problem !== undefined) {
       serve({ message: problem });
       return;

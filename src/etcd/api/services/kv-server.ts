@@ -17,8 +17,6 @@ import {
   RequestOp,
   TxnRequest,
 } from "../../../base/proto/generated/rpc.ts";
-import type { StandbyHost } from "../../../features/standby/standby-calls.ts";
-import { refuseHealthRead } from "../../../features/standby/standby-calls.ts";
 import type { ServerCall } from "../../../wire/grpc/server-call.ts";
 import type { Span } from "../../../wire/tracing/span.ts";
 import type { AlarmHost } from "../../member/apply/no-space-alarm.ts";
@@ -42,6 +40,7 @@ import type { Store } from "../../state/mvcc/store.ts";
 import { wireError } from "../grpc/call-gate.ts";
 import { DrainSignal } from "../grpc/drain-signal.ts";
 import type { KvServer, TimedRead, WaitingCall } from "../grpc/kv-server.ts";
+import { refuseHealthRead } from "./health-calls.ts";
 import type { ResponseCheckHost } from "./response-check.ts";
 import { ResponseCheck } from "./response-check.ts";
 import { mayDropRanges, needsPrecheck, precheck } from "./txn-precheck.ts";
@@ -69,7 +68,6 @@ const CHUNK_MS = 0.5;
 const PINNED_MS_MAX = 20_000;
 
 type KvHost = AlarmHost &
-  StandbyHost &
   ResponseCheckHost &
   Pick<Member, "clock" | "compactions" | "header" | "metrics" | "outOfSpace" | "reads" | "slowRequests">;
 
@@ -219,9 +217,9 @@ export class MemberKvServer implements KvServer {
 
   checkRange(identity: AuthInfo | undefined, request: RangeRequest): void {
     const { auth } = this.#member.state;
-    // Reject the health probe of an unhealthy standby before checking permissions, because `etcdctl endpoint health`
+    // Reject the health probe of an unhealthy member before checking permissions, because `etcdctl endpoint health`
     // treats "permission denied" as healthy.
-    const unhealthy = this.#member.follower && refuseHealthRead(this.#member, request);
+    const unhealthy = refuseHealthRead(this.#member, request);
     if (unhealthy !== undefined) throw unhealthy;
     if (auth.enabled) throwRefusal(refuseRange(auth.access, identity ?? NO_AUTH_INFO, request));
   }

@@ -38,7 +38,7 @@ const KEY_LIST_COPIES = 6;
 const CHECKS_PER_KEY = 10;
 
 export type LeaseReadHost = LeaderRequestHost &
-  Pick<Member, "appliedIndex" | "follower" | "leaseClock" | "linearizableRead" | "node" | "onApplied">;
+  Pick<Member, "appliedIndex" | "features" | "leaseClock" | "linearizableRead" | "node" | "onApplied">;
 
 export class LeaseReads {
   readonly #member: LeaseReadHost;
@@ -140,7 +140,7 @@ export class LeaseReads {
     return {
       id: request.id,
       ttl:
-        member.follower === undefined
+        member.features.source === undefined
           ? lease.remainingSeconds(member.leaseClock.at(member.clock.now()))
           : lease.ttlSeconds,
       grantedTTL: lease.ttlSeconds,

@@ -8,7 +8,6 @@ import { etcdError, textError, throwRefusal } from "../../../base/errors/etcd-er
 import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import { sleep, yieldTurn } from "../../../base/io/clock.ts";
-import { NO_COPY, STOPPED_PREFIX } from "../../../base/proto/follow-methods.ts";
 import { ServingStatus } from "../../../base/proto/generated/health.ts";
 import { DowngradeInfoSetRequest } from "../../../base/proto/generated/membership.ts";
 import {
@@ -21,7 +20,6 @@ import {
   type StatusResponse,
 } from "../../../base/proto/generated/rpc.ts";
 import { minorVersionText, versionText } from "../../../base/text/semver.ts";
-import { lacksCopy, refuseAllClear } from "../../../features/standby/standby-calls.ts";
 import type { ServerCall } from "../../../wire/grpc/server-call.ts";
 import { BoltDamagedError } from "../../disk/bolt/errors.ts";
 import type { BoltSnapshot } from "../../disk/bolt/snapshot.ts";
@@ -43,6 +41,7 @@ import { loadStorageVersion } from "../../state/version/storage-version.ts";
 import type { HealthService } from "../grpc/health.ts";
 import type { MaintenanceServer } from "../grpc/maintenance.ts";
 import type { DatabaseSnapshot } from "../grpc/snapshot-call.ts";
+import { refuseAllClear } from "./health-calls.ts";
 
 const HASH_KEYS_PER_STEP = 1000;
 /**
@@ -61,11 +60,9 @@ type MaintenanceHost = Pick<
   | "config"
   | "damage"
   | "defragmentation"
-  | "follower"
   | "header"
   | "features"
   | "isLeader"
-  | "isPublished"
   | "isStopping"
   | "leader"
   | "linearizableRead"
@@ -101,9 +98,7 @@ export class MemberMaintenanceServer implements MaintenanceServer {
     if (member.misplacement !== undefined) errors.unshift(member.misplacement.message);
     for (const damage of [member.damage.wal, member.damage.database])
       if (damage !== undefined) errors.unshift(damageRefusal(damage).message);
-    const copy = member.follower?.status();
-    if (copy?.state === "stopped") errors.unshift(STOPPED_PREFIX + copy.problem);
-    else if (lacksCopy(member)) errors.unshift(NO_COPY);
+    errors.unshift(...member.features.statusErrors());
     if (member.leader === NONE) errors.unshift("etcdserver: no leader");
     return {
       version: SERVER_VERSION_TEXT,

@@ -1,7 +1,6 @@
 /** Builds the parts of a member that serve clients: the gRPC services, their call gate and the corruption checker. */
 
 import { etcdError } from "../../../base/errors/etcd-error.ts";
-import { standbyProblem } from "../../../features/standby/standby-calls.ts";
 import type { GrpcMethod } from "../../../wire/grpc/server-call.ts";
 import { ClientShedder, movedError } from "../../../wire/server/client-shedder.ts";
 import type { Member } from "../../member/member.ts";
@@ -52,8 +51,6 @@ export interface ServiceParts {
   readonly passwords: PasswordHasher;
   readonly tokens: TokenProvider;
   readonly requests: PeerRequests;
-  /** Returns the RPCs that etcd-ts adds to etcd's API. */
-  ownMethods(gate: GateServer): [path: string, method: GrpcMethod][];
 }
 
 export function memberServices(member: Member, parts: ServiceParts): MemberServices {
@@ -69,7 +66,7 @@ export function memberServices(member: Member, parts: ServiceParts): MemberServi
     clientCertAuth: config.clientTls.clientCertAuth,
   });
   const gate = new GateServer(member, authenticator);
-  const health = new HealthService(logger, { clock, isUnfit: () => standbyProblem(member) !== undefined });
+  const health = new HealthService(logger, { clock, isUnfit: () => member.features.unhealthyReason() !== undefined });
   const kv = new MemberKvServer(member);
   const leases = new MemberLeaseServer(member, requests);
   const cluster = new MemberClusterServer(member, requests);
@@ -105,7 +102,6 @@ export function memberServices(member: Member, parts: ServiceParts): MemberServi
     ...leaseMethods(gate, leases, keepAlives),
     ...clusterMethods(gate, cluster),
     ...maintenanceMethods(gate, maintenance),
-    ...parts.ownMethods(gate),
     ...authMethods(gate, new MemberAuthServer(member, authenticator)),
     ...lockMethods(gate, local),
     ...electionMethods(gate, local),

@@ -42,7 +42,7 @@ type LeaseExpiryHost = Pick<
   MemberHost,
   | "appliedIndex"
   | "clock"
-  | "follower"
+  | "features"
   | "isLeader"
   | "isStopping"
   | "leadership"
@@ -66,14 +66,14 @@ export class LeaseExpiry {
   }
 
   tick(): void {
-    const { isLeader, follower, state, clock, leaseClock, logger } = this.#member;
+    const { isLeader, features, state, clock, leaseClock, logger } = this.#member;
     const now = leaseClock.at(clock.now());
     const pausedMs = leaseClock.takePausedMs();
     if (pausedMs > 0)
       logger.warn("the member did not run for a while; this pause does not count against leases", {
         paused: goDurationTextMs(Math.round(pausedMs)),
       });
-    if (!isLeader || follower !== undefined) return;
+    if (!isLeader || features.source !== undefined) return;
     const term = this.#termLed;
     if (term === 0) return;
     const expired = state.lessor.tick(now);

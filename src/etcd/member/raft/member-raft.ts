@@ -37,7 +37,7 @@ type RaftHost = ElectionTicksHost &
     | "clock"
     | "config"
     | "fail"
-    | "follower"
+    | "features"
     | "metrics"
     | "misplacement"
     | "node"
@@ -127,7 +127,7 @@ export class MemberRaft {
       windowLimits: config,
       priorityRequests: config.features.PriorityRequest,
       applyLag: () => this.log.committedIndex - appliedIndex(),
-      refusal: (field) => member.follower?.refuse(field) ?? member.misplacement,
+      refusal: (field) => member.features.refuseProposal(field) ?? member.misplacement,
     });
     this.#lostProposals = new LostProposals({ clock, driver, pending: this.pending, proposer: this.proposer });
     this.fastElection = new FastElection(member, driver);

@@ -25,7 +25,7 @@ import type { SnapshotKeeper } from "../snapshot/snapshot-keeper.ts";
 
 export type VersionHost = Pick<
   MemberHost,
-  "clusterId" | "follower" | "isLeader" | "isReplaying" | "isStopping" | "logger" | "memberId" | "proposer" | "state"
+  "clusterId" | "features" | "isLeader" | "isReplaying" | "isStopping" | "logger" | "memberId" | "proposer" | "state"
 >;
 
 export class VersionKeeper {
@@ -117,9 +117,9 @@ export class VersionKeeper {
   }
 
   async #updateClusterVersion(): Promise<void> {
-    const { isLeader, isReplaying, follower, logger, proposer } = this.#member;
+    const { isLeader, isReplaying, features, logger, proposer } = this.#member;
     // A member with --follow takes its cluster version from the source cluster.
-    if (!isLeader || isReplaying || follower !== undefined) return;
+    if (!isLeader || isReplaying || features.source !== undefined) return;
     const versions = await this.#memberVersions();
     for (const [id, at] of versions)
       if (versionLessThan(SERVER_VERSION, parseVersion(at?.server ?? "") ?? SERVER_VERSION))
