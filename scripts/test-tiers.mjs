@@ -102,6 +102,7 @@ export const LONG = [
   "test/sim/long-lists.test.ts",
   "test/sim/lying-disk.test.ts",
   "test/sim/memory-limit.test.ts",
+  "test/sim/no-features.test.ts",
   "test/sim/planted-bugs.test.ts",
   "test/sim/repair/copies.test.ts",
   "test/sim/repair/damage.test.ts",

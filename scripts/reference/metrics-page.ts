@@ -8,13 +8,16 @@ const INTRODUCTION = `A member serves these at \`/metrics\` on its client URLs a
 has a sample. See also the [differences from etcd](compat/metrics.md).`;
 
 export async function metricsPage(): Promise<string> {
-  // A scrape would miss the families that have no sample yet.
+  // The page of a scrape would miss the families that have no sample yet.
   const spies = (["counter", "gauge", "histogram"] as const).map((type) => ({
     type,
     spy: mock.method(MetricFamilies.prototype, type).mock,
   }));
   try {
-    await (await startEtcd()).close();
+    const etcd = await startEtcd();
+    // A member registers its families at the first scrape.
+    await (await fetch(`${etcd.clientUrl}/metrics`)).text();
+    await etcd.close();
     const registered = spies.flatMap(({ type, spy }) =>
       spy.calls.map(({ arguments: [name, help] }) => [code(name), type, prose(help)] as const),
     );

@@ -1,5 +1,5 @@
 /**
- * The architecture page shows the table that decides a start. Its groups and sentences are the comments in `ROWS`.
+ * The page on the start shows the table that decides a start. Its groups and sentences are the comments in `ROWS`.
  * REWRITE=1 updates the page.
  */
 import assert from "node:assert/strict";
@@ -7,7 +7,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
 import { ROWS, type RowName } from "../../src/start/rules/start-table.ts";
 
-const PAGE = "docs/ARCHITECTURE.md";
+const PAGE = "docs/internals/start.md";
 const SOURCE = "src/start/rules/start-table.ts";
 const BEGIN = "<!-- Generated from start/rules/start-table.ts by test/project/start-table.test.ts. -->\n";
 const END = "<!-- End of the generated tables. -->\n";

@@ -1,6 +1,6 @@
 /**
- * Rules that types cannot check: the direction of imports, the purity of the core layers, file sizes, dead files, and
- * the names in documents. Works on the sources as text, from the repository root.
+ * Rules that types cannot check: the direction of imports, the purity of the code that decides, file sizes, dead files,
+ * and the names in documents. Works on the sources as text, from the repository root.
  */
 import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
@@ -8,75 +8,32 @@ import { dirname, join, normalize, sep } from "node:path";
 import { test } from "node:test";
 import { repository as root } from "../support/repository.ts";
 
-const FOUNDATION = ["base", "proto", "codec", "core", "io", "io/node"];
-/** Layer -> the layers it may import. `io` holds interfaces; `base/io/node` implements them on the real system. */
-const LAYERS: Readonly<Record<string, readonly string[]>> = {
-  base: [],
-  proto: ["base"],
-  codec: ["base", "proto"],
-  core: ["base", "proto", "codec"],
-  io: ["base"],
-  "io/node": ["base", "io"],
-  storage: ["base", "proto", "codec", "core", "io"],
-  net: ["base", "proto", "codec", "core", "io"],
-  api: ["base", "proto", "codec", "core", "io", "net"],
-  tls: [...FOUNDATION, "net"],
-  client: ["base", "proto", "codec", "io", "io/node", "net", "tls"],
-  offline: [...FOUNDATION, "storage", "net"],
-  backup: [...FOUNDATION, "storage", "net", "tls", "offline"],
-  recover: [...FOUNDATION, "storage", "net", "tls", "offline", "backup"],
-  server: [...FOUNDATION, "storage", "net", "api", "tls", "offline", "backup"],
-  proxy: [...FOUNDATION, "net", "api", "tls", "server", "client"],
-  doctor: ["base", "proto", "core", "net", "client", "kubernetes"],
-  kubernetes: ["base", "proto", "codec", "io/node"],
-  inspect: [...FOUNDATION, "storage", "offline", "backup", "recover", "client", "kubernetes"],
-  console: ["base", "io/node", "offline", "backup", "client", "doctor", "kubernetes", "inspect"],
-  cli: [
-    "console",
-    "inspect",
-    "kubernetes",
-    "doctor",
-    ...FOUNDATION,
-    "storage",
-    "net",
-    "api",
-    "tls",
-    "offline",
-    "backup",
-    "recover",
-    "server",
-    "client",
-    "proxy",
-  ],
-};
-/**
- * The subfolders ("rooms") of large folders. Each may import those listed before it; files outside them may import all.
- */
+/** The parts of the source. Each may import only those before it. */
+const PARTS = [
+  ...["base", "wire", "etcd/raft", "etcd/state", "etcd/disk", "etcd/member", "etcd/api"],
+  ...["recovery", "features", "start", "client", "apps", "cli"],
+];
+/** The subfolders ("rooms") of some folders. Each may import those before it; files outside them may import all. */
 const ROOMS: Readonly<Record<string, readonly string[]>> = {
-  server: ["config", "member", "services", "jobs", "cluster", "monitoring", "start"],
-  "net/transport": ["socket", "http2", "grpc", "http", "server", "client"],
+  wire: ["format", "socket", "tracing", "http2", "grpc", "http", "server", "client", "tls"],
+  recovery: ["rules", "login", "markers", "survey", "offline", "backup", "recover"],
+  apps: ["kubernetes", "doctor", "inspect", "console", "proxy"],
   "cli/etcdctl": ["terminal", "connection", "arguments", "commands"],
 };
 /**
- * Subfolders whose files form one state machine, such as a connection and its calls, or Raft and its roles. Only these
+ * Subfolders whose files form one state machine, such as Raft and its roles. Only these
  * may have import cycles, counting type imports.
  */
-const TIED: readonly string[] = ["core/raft", "net/transport/client", "net/transport/server"];
-const PURE: readonly string[] = ["base", "proto", "codec", "core"];
-/** Runtime packages that a pure layer may import. */
+const TIED: readonly string[] = ["etcd/raft"];
+const PURE = /^src\/(base\/(?!io\/)|etcd\/(raft|state)\/)|\/(rules|format)\//;
+/** Runtime packages that pure code may import. */
 const PURE_PACKAGES: readonly string[] = [];
 
 interface Source {
   readonly path: string;
-  readonly layer: string;
   readonly text: string;
   readonly code: string;
   readonly isTest: boolean;
-}
-
-function layerOf(path: string): string {
-  const parts = path.split(sep);
-  return parts[1] === "io" && parts[2] === "node" ? "io/node" : (parts[1] ?? "");
 }
 
 /** Comments and string contents blanked, so that words in them do not count as code. */
@@ -92,7 +49,7 @@ const sources: Source[] = readdirSync(join(root, "src"), { recursive: true })
   .filter((path) => /\.tsx?$/.test(path))
   .map((path) => {
     const text = readFileSync(join(root, path), "utf8");
-    return { path, layer: layerOf(path), text, code: stripped(text), isTest: path.endsWith(".test.ts") };
+    return { path, text, code: stripped(text), isTest: path.endsWith(".test.ts") };
   });
 
 const imports = (source: Source): string[] =>
@@ -102,22 +59,60 @@ const imports = (source: Source): string[] =>
     ),
   ].map((m) => (m[1] ?? m[2] ?? m[3])!);
 
-test("imports point one way through the layers", () => {
-  const wrong: string[] = [];
-  for (const source of sources) {
-    if (source.isTest) continue;
-    const allowed = LAYERS[source.layer];
-    if (!allowed) {
-      wrong.push(`${source.path}: folder ${source.layer} is not in the table of layers`);
-      continue;
-    }
-    for (const target of imports(source).filter((name) => name.startsWith("."))) {
-      const layer = layerOf(normalize(join(dirname(source.path), target)));
-      if (layer !== source.layer && !allowed.includes(layer))
-        wrong.push(`${source.path} (${source.layer}) imports ${target} (${layer})`);
-    }
-  }
-  assert.deepEqual(wrong, []);
+/** The imports between source files, without those of tests. */
+const edges = sources
+  .filter(({ isTest }) => !isTest)
+  .flatMap((source) =>
+    imports(source)
+      .filter((name) => name.startsWith("."))
+      .map((name) => ({ from: source.path, to: normalize(join(dirname(source.path), name)) })),
+  );
+const importsWhere = (isWrong: (from: string, to: string) => boolean): string[] =>
+  edges.filter(({ from, to }) => isWrong(from, to)).map(({ from, to }) => `${from} imports ${to}`);
+const partOf = (path: string): number => PARTS.findIndex((part) => path.startsWith(`src/${part}/`));
+
+test("imports point one way through the parts", () => {
+  assert.deepEqual(
+    sources.map(({ path }) => path).filter((path) => partOf(path) < 0),
+    [],
+  );
+  assert.deepEqual(
+    importsWhere((from, to) => partOf(to) > partOf(from)),
+    [],
+  );
+});
+
+test("the client imports only base, wire and byte formats", () => {
+  assert.deepEqual(
+    importsWhere((from, to) => from.startsWith("src/client/") && !/^src\/(base|wire|client)\/|\/format\//.test(to)),
+    [],
+  );
+});
+
+test("no feature imports another, and only the list creates one", () => {
+  const featureOf = (path: string) => /^src\/features\/([^/]+)/.exec(path)?.[1];
+  assert.deepEqual(
+    importsWhere((from, to) => new Set([featureOf(from), featureOf(to), undefined]).size === 3),
+    [],
+  );
+  const creators = sources.filter(({ code, isTest }) => !isTest && /^import \{[^}]*\b[a-z]+Feature\b/m.test(code));
+  assert.deepEqual(
+    creators.map(({ path }) => path),
+    ["src/start/features.ts"],
+  );
+});
+
+test("a member has no field that others can assign", () => {
+  const { code } = sources.find(({ path }) => path === "src/etcd/member/member.ts")!;
+  assert.ok(/^ {2}readonly features:/m.test(code));
+  assert.deepEqual(code.slice(code.indexOf("export class")).match(/^ {2}(set \w+|\w+[?!]?(:| =)).*/gm), null);
+});
+
+test("the database and the protocols get their clock and file system as arguments", () => {
+  assert.deepEqual(
+    importsWhere((from, to) => /^src\/(etcd\/disk|wire\/(?!tls))/.test(from) && to.startsWith("src/base/io/node/")),
+    [],
+  );
 });
 
 test("imports point one way through the rooms of large folders", () => {
@@ -166,12 +161,12 @@ test("imports make no circles", () => {
   );
 });
 
-test("pure layers use no clock, randomness, platform module or async function", () => {
+test("pure code uses no clock, randomness, platform module or async function", () => {
   const banned =
     /\b(Date\b|Math\.random|setTimeout|setInterval|setImmediate|queueMicrotask|process\.|Buffer\b|async\s|await\s|console\.)/;
   const wrong: string[] = [];
   for (const source of sources) {
-    if (source.isTest || !PURE.includes(source.layer)) continue;
+    if (source.isTest || !PURE.test(source.path)) continue;
     source.code.split("\n").forEach((line, i) => {
       // The only file that may detect the platform.
       if (source.path === join("src", "base", "platform.ts")) return;
@@ -182,7 +177,7 @@ test("pure layers use no clock, randomness, platform module or async function", 
       if (!name.startsWith(".") && !PURE_PACKAGES.includes(name)) wrong.push(`${source.path}: imports ${name}`);
     }
   }
-  assert.deepEqual(wrong, []);
+  assert.deepEqual([...wrong, ...importsWhere((from, to) => PURE.test(from) && !PURE.test(to))], []);
 });
 
 test("callbacks of calls are not functions written into an assignment, which V8 makes old at once", () => {
@@ -286,8 +281,10 @@ test("links in documents lead to files that exist (TypeDoc takes no folders)", (
   assert.deepEqual(wrong, []);
 });
 
-test("what ARCHITECTURE.md names is a file, a folder or a word of the code", () => {
-  const text = readFileSync(join(root, "docs", "ARCHITECTURE.md"), "utf8");
+test("what the architecture pages name is a file, a folder or a word of the code", () => {
+  const text = ["ARCHITECTURE.md", "internals/start.md", "internals/flows.md", "internals/words.md"]
+    .map((page) => readFileSync(join(root, "docs", page), "utf8"))
+    .join("\n");
   const words = new Set(sources.flatMap(({ path, code }) => [...path.split(sep), ...(code.match(/\w+/g) ?? [])]));
   const isMethod = (name: string): boolean => {
     const [owner, method] = name.split(".");
@@ -353,5 +350,5 @@ test("the server is started without loading the proxies", () => {
 
 test("keys are generated in the one place that keeps Node from waiting for itself", () => {
   const generating = sources.filter((s) => !s.isTest && /\bgenerateKeyPair(Sync)?\(/.test(s.code)).map((s) => s.path);
-  assert.deepEqual(generating, [join("src", "tls", "ec-key.ts")]);
+  assert.deepEqual(generating, [join("src", "wire", "tls", "ec-key.ts")]);
 });

@@ -1,8 +1,8 @@
 /** A certificate authority for tests. It generates valid and invalid certificates, and revocation lists. */
 import { createPrivateKey, type KeyObject, randomBytes } from "node:crypto";
+import { derInteger, derSequence } from "../../src/wire/format/der.ts";
 import { buildCertificate, derName, derTime, signed } from "../../src/wire/tls/certificate-builder.ts";
 import { newEcKey } from "../../src/wire/tls/ec-key.ts";
-import { derInteger, derSequence } from "../../src/wire/tls/format/der.ts";
 import { pemText } from "../../src/wire/tls/pem-blocks.ts";
 
 export interface TestCertificate {

@@ -4,10 +4,10 @@
  */
 import { createPublicKey, type KeyObject, sign } from "node:crypto";
 import { utf8 } from "../../src/base/bytes.ts";
+import { DerTag, der, derBitString, derInteger, derObjectId, derSequence } from "../../src/wire/format/der.ts";
 import type { OfferedChain } from "../../src/wire/socket/second-opinion.ts";
 import { derName, derTime } from "../../src/wire/tls/certificate-builder.ts";
 import { newEcKey } from "../../src/wire/tls/ec-key.ts";
-import { DerTag, der, derBitString, derInteger, derObjectId, derSequence } from "../../src/wire/tls/format/der.ts";
 import { pemText } from "../../src/wire/tls/pem-blocks.ts";
 
 const DAY_MS = 86_400_000;

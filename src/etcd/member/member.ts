@@ -78,8 +78,6 @@ export class Member implements MemberHost {
   readonly onLeaderChange: TransientSet<() => void>;
   readonly onApplied: Set<(index: number) => void>;
   readonly onAuthChange: Set<() => void>;
-  /** True once the cluster has removed this member. Peers may report the removal before it is in this member's log. */
-  isRemoved: boolean;
   /** See {@link MemberParts.mayRestart}. */
   readonly mayRestart: boolean;
   readonly #ready: PromiseWithResolvers<void>;
@@ -87,6 +85,7 @@ export class Member implements MemberHost {
   readonly #events: StoreEvents;
   readonly #apply: ApplyPipeline;
   #state: MemberState;
+  #isRemoved = false;
   #published: boolean;
   #stopping: boolean;
   /**
@@ -122,7 +121,6 @@ export class Member implements MemberHost {
     this.onApplied = new Set();
     this.onAuthChange = new Set();
     this.damage = new MemberDamage(this);
-    this.isRemoved = false;
     this.#ready = Promise.withResolvers<void>();
     this.#published = false;
     this.#stopping = false;
@@ -253,6 +251,11 @@ export class Member implements MemberHost {
     return this.#ready.promise;
   }
 
+  /** True once the cluster has removed this member. Peers may report the removal before it is in this member's log. */
+  get isRemoved(): boolean {
+    return this.#isRemoved;
+  }
+
   get isPublished(): boolean {
     return this.#published;
   }
@@ -375,7 +378,7 @@ export class Member implements MemberHost {
   /** Asks the owner to stop this member. */
   end(reason: Error): void {
     this.#hasEnded = true;
-    this.isRemoved ||= reason instanceof MemberRemovedError;
+    this.#isRemoved ||= reason instanceof MemberRemovedError;
     if (!this.#stopping) this.#parts.onEnd(reason);
   }
 }

@@ -6,7 +6,7 @@
 import { changing, inlineCommand } from "../../base/text/printed-command.ts";
 import type { MemberConfig } from "../../etcd/member/config/member-config.ts";
 import type { Member } from "../../etcd/member/member.ts";
-import { commonName } from "../../wire/tls/format/subject-name.ts";
+import { commonName } from "../../wire/format/subject-name.ts";
 import { readCertificates } from "../../wire/tls/shared-authority.ts";
 import { readTlsFile } from "../../wire/tls/watched-files.ts";
 import { etcdctlWords, joinTlsFiles } from "./printed-commands.ts";

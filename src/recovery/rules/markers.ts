@@ -1,3 +1,11 @@
+/**
+ * The markers: what etcd-ts stores in a data directory beside etcd's files, and what etcd ignores. All but two are
+ * fields of the member's record, one file that is replaced atomically. The WAL mark (`member/wal-mark`) records how far
+ * the WAL has reached, so that a start can detect lost entries. It has its own file because it is overwritten every
+ * second, and the list of repairs because it describes the disk, and outlasts the member's data.
+ * `recovery/markers/marker-file.ts` adds the checksums. Each reader returns undefined for a value that no release has
+ * written.
+ */
 import { idHex } from "../../base/bytes.ts";
 import { isJsonObject, type ParsedJson, parseBigJson } from "../../base/text/big-json.ts";
 import type { WalMark } from "../../etcd/state/apply/log-outline.ts";

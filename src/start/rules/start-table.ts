@@ -9,7 +9,7 @@
  * In the rows, a "copy" is a data directory that was copied or put back from a file backup. A "standby's copy" is the
  * data that a member with --follow replicates from another cluster.
  *
- * The comments in `ROWS` are the source of the tables in docs/ARCHITECTURE.md, "Starting", which also defines the
+ * The comments in `ROWS` are the source of the tables in docs/internals/start.md, which also defines the
  * terms. After a change, run test/project/start-table.test.ts with REWRITE=1.
  */
 import { AssertionError, assert } from "../../base/assert.ts";

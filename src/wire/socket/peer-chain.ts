@@ -15,7 +15,7 @@
  */
 import type { X509Certificate } from "node:crypto";
 import type { TLSSocket } from "node:tls";
-import { readDer } from "../tls/format/der.ts";
+import { readDer } from "../format/der.ts";
 import { rawSessionOf } from "./node-internals.ts";
 
 const PEER_TAG = 0xa3;

@@ -10,7 +10,7 @@ import type { ClientRequest } from "node:http";
 import type { Socket } from "node:net";
 import type { ConnectionOptions, Server, TLSSocket } from "node:tls";
 import { latin1 } from "../../base/bytes.ts";
-import { commonName } from "../tls/format/subject-name.ts";
+import { commonName } from "../format/subject-name.ts";
 import { printedNames } from "./certificate-names.ts";
 import { verifierOf } from "./node-internals.ts";
 import { newPeerChain, type PeerChain } from "./peer-chain.ts";

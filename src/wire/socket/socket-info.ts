@@ -2,7 +2,7 @@
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import { joinHostPort } from "../../base/go/go-address.ts";
-import { commonName } from "../tls/format/subject-name.ts";
+import { commonName } from "../format/subject-name.ts";
 import { withoutMapping } from "./bind-host.ts";
 import type { ConnectionInfo } from "./connection-info.ts";
 import { peerChain } from "./peer-chain.ts";

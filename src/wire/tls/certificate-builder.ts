@@ -10,7 +10,7 @@
 import { createPublicKey, type KeyObject, sign } from "node:crypto";
 import { isIP } from "node:net";
 import { utf8 } from "../../base/bytes.ts";
-import { DerTag, der, derBitString, derInteger, derObjectId, derSequence } from "./format/der.ts";
+import { DerTag, der, derBitString, derInteger, derObjectId, derSequence } from "../format/der.ts";
 
 export interface CertificateName {
   readonly organization?: string;

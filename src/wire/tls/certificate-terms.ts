@@ -9,7 +9,7 @@
  * ```
  */
 import { type KeyObject, X509Certificate } from "node:crypto";
-import { type DerElement, DerTag, derObjectId, readDer } from "./format/der.ts";
+import { type DerElement, DerTag, derObjectId, readDer } from "../format/der.ts";
 
 export interface CertificateTerms {
   readonly certificate: X509Certificate;

@@ -34,9 +34,9 @@ import { DEFAULT_SERVER_CONFIG } from "../../etcd/member/config/default-config.t
 import { NodeDialer } from "../../etcd/member/peer/node-dialer.ts";
 import { listenAll } from "../../start/listeners/listeners.ts";
 import { GrpcChannel } from "../client/grpc-channel.ts";
+import { DerTag, der, derBitString, derObjectId, derSequence } from "../format/der.ts";
 import { Transport } from "../server/transport.ts";
 import { newEcKey } from "./ec-key.ts";
-import { DerTag, der, derBitString, derObjectId, derSequence } from "./format/der.ts";
 import { goTrust } from "./go-trust.ts";
 import { checkAllowedNames } from "./peer-names.ts";
 import { prepareTls, type ServerTls } from "./server-tls.ts";

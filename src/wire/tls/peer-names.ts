@@ -1,9 +1,9 @@
 /** Checks the names in a peer's certificate (etcd client/pkg/transport: AllowedCNs, AllowedHostnames, checkCertSAN). */
 import type { X509Certificate } from "node:crypto";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
+import { commonName } from "../format/subject-name.ts";
 import { alternativeNames, hostMismatch, matchesHost, printedNames } from "../socket/certificate-names.ts";
 import { hostAddresses, hostNames } from "../socket/host-lookup.ts";
-import { commonName } from "./format/subject-name.ts";
 
 /** The DNS lookups that the checks need. Tests supply a fake. */
 export interface Dns {

@@ -3,7 +3,7 @@
  * X509KeyPair), which are more informative than OpenSSL's.
  */
 
-import { DerTag, readDer } from "./format/der.ts";
+import { DerTag, readDer } from "../format/der.ts";
 
 /**
  * Matches a PEM block. As in Go, a block must start a line, so a leading `#` comments it out. Unlike Go, we tolerate

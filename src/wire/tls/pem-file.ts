@@ -2,7 +2,7 @@
  * Reads certificates and keys, which are PEM as in etcd. For another format, the error names it and says how to convert
  * it.
  */
-import { DerTag, readDer } from "./format/der.ts";
+import { DerTag, readDer } from "../format/der.ts";
 import { normalizePem } from "./pem-blocks.ts";
 import { readTlsFile, TlsFileError } from "./watched-files.ts";
 

@@ -12,7 +12,7 @@
  * PEM. We accept both, and any number of CRLs in PEM.
  */
 
-import { DerTag, derElementAt, readDer } from "./format/der.ts";
+import { DerTag, derElementAt, readDer } from "../format/der.ts";
 import { pemBlocks } from "./pem-blocks.ts";
 
 const EXTENSIONS_TAG = 0xa0;

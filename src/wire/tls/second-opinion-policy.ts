@@ -4,8 +4,8 @@
  */
 import { createHash } from "node:crypto";
 import type { Logger } from "../../base/io/logger.ts";
+import { commonName } from "../format/subject-name.ts";
 import type { SecondOpinion } from "../socket/second-opinion.ts";
-import { commonName } from "./format/subject-name.ts";
 
 const LOGGED_CERTIFICATES_MAX = 1000;
 

@@ -30,8 +30,8 @@ import {
 } from "../../../test/support/tls-listeners.ts";
 import { hostUrl, parseGoUrl } from "../../base/go/go-url.ts";
 import { listenAll } from "../../start/listeners/listeners.ts";
+import { commonName } from "../format/subject-name.ts";
 import { Transport } from "../server/transport.ts";
-import { commonName } from "./format/subject-name.ts";
 import { checkAllowedNames, checkPeerAddress } from "./peer-names.ts";
 import { prepareTls } from "./server-tls.ts";
 

@@ -4,7 +4,7 @@
  */
 import { X509Certificate } from "node:crypto";
 import { isSecure } from "../../base/go/go-url.ts";
-import { commonName } from "./format/subject-name.ts";
+import { commonName } from "../format/subject-name.ts";
 import { normalizeCaLabels, pemCertificates } from "./pem-blocks.ts";
 import { pemOf } from "./pem-file.ts";
 import type { ServerTlsConfig, TlsConfig } from "./tls-config.ts";

@@ -9,8 +9,8 @@ import type { Timer } from "../../base/io/clock.ts";
 import { type LogFields, type Logger, SILENT_LOGGER } from "../../base/io/logger.ts";
 import { NodeClock } from "../../base/io/node/clock.ts";
 import { NodeRandom } from "../../base/io/node/random.ts";
+import { type BatchLimits, collectorAddress, SpanExporter } from "../client/span-exporter.ts";
 import { settingsFrame } from "../http2/format/settings.ts";
-import { type BatchLimits, collectorAddress, SpanExporter } from "./span-exporter.ts";
 import { endCallSpan, Tracer } from "./tracer.ts";
 
 const clock = new NodeClock();

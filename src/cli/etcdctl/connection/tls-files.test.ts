@@ -11,7 +11,7 @@ import { CertificateAuthority, type TestCertificate } from "../../../../test/sup
 import { echoTransport } from "../../../../test/support/echo-transport.ts";
 import { NodeClock } from "../../../base/io/node/clock.ts";
 import { GrpcChannel } from "../../../wire/client/grpc-channel.ts";
-import { commonName } from "../../../wire/tls/format/subject-name.ts";
+import { commonName } from "../../../wire/format/subject-name.ts";
 import { tlsFromFlags, tlsWithoutFlags } from "./tls-files.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "tls-files-"));

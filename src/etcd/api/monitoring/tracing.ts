@@ -5,8 +5,8 @@
  */
 
 import { proxyFromEnvironment } from "../../../wire/client/proxy-from-environment.ts";
+import { SpanExporter } from "../../../wire/client/span-exporter.ts";
 import type { AttributeValue } from "../../../wire/tracing/span.ts";
-import { SpanExporter } from "../../../wire/tracing/span-exporter.ts";
 import { Tracer } from "../../../wire/tracing/tracer.ts";
 import type { TracingConfig } from "../../member/config/config.ts";
 import type { Platform } from "../../member/member-environment.ts";

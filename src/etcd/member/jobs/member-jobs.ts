@@ -1,3 +1,4 @@
+/** Builds the database's own background jobs. */
 import { LEASE_TICK_MS } from "../../state/lease/lease-clock.ts";
 import { MONITOR_VERSION_INTERVAL_MS } from "../../state/version/version-monitor.ts";
 import type { Member } from "../member.ts";

@@ -1,3 +1,4 @@
+/** `--prefix-quota`: limits on the live bytes under key prefixes that the operator specifies. */
 import { humanBytes } from "../../../base/text/human-bytes.ts";
 import { prefixText } from "../../../etcd/state/usage/resource-prefix.ts";
 import type { WatchedPrefix } from "../../../etcd/state/usage/resource-usage.ts";

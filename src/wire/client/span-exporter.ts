@@ -13,11 +13,11 @@ import { type Clock, type Timer, yieldTurn } from "../../base/io/clock.ts";
 import type { Logger } from "../../base/io/logger.ts";
 import { Pauses } from "../../base/io/pauses.ts";
 import type { Random } from "../../base/io/random.ts";
-import { GrpcChannel } from "../client/grpc-channel.ts";
-import { GrpcError } from "../client/grpc-error.ts";
-import { type ProxyChoice, proxyOf } from "../client/proxy-from-environment.ts";
-import { encodeExport, spanBytesMax } from "./otlp.ts";
-import type { Attributes, Span } from "./span.ts";
+import { encodeExport, spanBytesMax } from "../tracing/otlp.ts";
+import type { Attributes, Span } from "../tracing/span.ts";
+import { GrpcChannel } from "./grpc-channel.ts";
+import { GrpcError } from "./grpc-error.ts";
+import { type ProxyChoice, proxyOf } from "./proxy-from-environment.ts";
 
 const EXPORT_PATH = "/opentelemetry.proto.collector.trace.v1.TraceService/Export";
 // DIVERGES: etcd limits neither the queue nor a batch in bytes (ADR 0021).

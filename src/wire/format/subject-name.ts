@@ -8,7 +8,7 @@
  * subject     = SEQ OF SET OF SEQ { id, value }
  * ```
  */
-import { latin1, utf8TextStrict } from "../../../base/bytes.ts";
+import { latin1, utf8TextStrict } from "../../base/bytes.ts";
 import { type DerElement, DerTag, derObjectId, readDer } from "./der.ts";
 
 const COMMON_NAME_ID = latin1(derObjectId("2.5.4.3").subarray(2));

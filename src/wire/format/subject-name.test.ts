@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
 import { test } from "node:test";
-import { OddCertificate } from "../../../../test/support/odd-certificates.ts";
-import { latin1Bytes, utf8 } from "../../../base/bytes.ts";
+import { OddCertificate } from "../../../test/support/odd-certificates.ts";
+import { latin1Bytes, utf8 } from "../../base/bytes.ts";
 import { DerTag, der, derObjectId, derSequence } from "./der.ts";
 import { commonName } from "./subject-name.ts";
 
