@@ -7,6 +7,7 @@ import type { MemberEnvironment, Platform } from "../etcd/member/member-environm
 import type { PeerRequests } from "../etcd/member/peer-transport.ts";
 import { auditFeature } from "../features/audit/feature.ts";
 import { backupFeature } from "../features/backup/feature.ts";
+import { clientsFeature } from "../features/clients/feature.ts";
 import { healthFeature } from "../features/health/feature.ts";
 import { integrityFeature } from "../features/integrity/feature.ts";
 import type { ProofParts } from "../features/integrity/state-proof.ts";
@@ -33,5 +34,6 @@ export const FEATURES: readonly ((member: Member, parts: FeatureParts) => Featur
   quotaFeature,
   healthFeature,
   backupFeature,
+  clientsFeature,
   auditFeature,
 ];

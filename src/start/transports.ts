@@ -85,6 +85,7 @@ export function createTransports(
     metrics,
     clientMemory,
     onAccepted,
+    observer: running.member.features,
     limits: {
       ...limits,
       connectionsMax,

@@ -9,6 +9,7 @@ import type { EtcdError } from "../../base/errors/etcd-error.ts";
 import type { GoUrl } from "../../base/go/go-url.ts";
 import type { MetricFamilies } from "../../base/metric-families.ts";
 import type { GrpcRouter } from "../../wire/grpc/server-call.ts";
+import type { ConnectionInfo } from "../../wire/socket/connection-info.ts";
 import type { Entry } from "../raft/types.ts";
 import type { RequestField } from "../state/apply/raft-request.ts";
 import type { AuthInfo } from "../state/auth/auth-info.ts";
@@ -31,6 +32,9 @@ export interface Feature extends Job {
   onEntries?(entries: readonly Entry[]): void;
   /** Called when a snapshot has replaced `member.state`, before anything is applied to the new state. */
   onSnapshot?(): void;
+  /** Called for each connection to a client address, gRPC or HTTP, before its first request. */
+  onConnect?(connection: ConnectionInfo): void;
+  onDisconnect?(connection: ConnectionInfo): void;
 
   // --- Refusals: the first feature with an error decides ---
 

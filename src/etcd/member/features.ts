@@ -10,6 +10,7 @@ import type { GoUrl } from "../../base/go/go-url.ts";
 import type { Logger } from "../../base/io/logger.ts";
 import type { MetricFamilies } from "../../base/metric-families.ts";
 import type { GrpcRouter } from "../../wire/grpc/server-call.ts";
+import type { ConnectionInfo } from "../../wire/socket/connection-info.ts";
 import type { Entry } from "../raft/types.ts";
 import type { RequestField } from "../state/apply/raft-request.ts";
 import type { AuthInfo } from "../state/auth/auth-info.ts";
@@ -102,6 +103,14 @@ export class Features {
 
   onSnapshot(): void {
     for (const feature of this.#all) feature.onSnapshot?.();
+  }
+
+  onConnect(connection: ConnectionInfo): void {
+    for (const feature of this.#all) feature.onConnect?.(connection);
+  }
+
+  onDisconnect(connection: ConnectionInfo): void {
+    for (const feature of this.#all) feature.onDisconnect?.(connection);
   }
 
   refuseCall(method: string): EtcdError | undefined {

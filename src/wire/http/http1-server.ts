@@ -11,6 +11,7 @@ import type { Clock } from "../../base/io/clock.ts";
 import type { Logger } from "../../base/io/logger.ts";
 import { Charge } from "../socket/charge.ts";
 import type { ClientMemory } from "../socket/client-memory.ts";
+import type { ConnectionObserver } from "../socket/connection-info.ts";
 import type { TransportLimits } from "../socket/limits.ts";
 import { currentResponseOf, httpParserOf } from "../socket/node-internals.ts";
 import { CountedRequest } from "./counted-request.ts";
@@ -35,6 +36,7 @@ export interface Http1ServerOptions {
   readonly upgrade?: UpgradeHandler | undefined;
   /** The path that receives large request bodies (upload.ts). */
   readonly uploadPath?: string | undefined;
+  readonly observer?: ConnectionObserver | undefined;
 }
 
 export class Http1Server {
@@ -120,8 +122,10 @@ export class Http1Server {
     const client = new Http1Client(socket, this.#options.clientMemory);
     this.#clients.set(socket, client);
     this.#open.add(client);
+    this.#options.observer?.onConnect(client.connection);
     socket.once("close", () => {
       this.#open.delete(client);
+      this.#options.observer?.onDisconnect(client.connection);
       this.#closeIfDrained();
     });
     return client;

@@ -24,6 +24,7 @@ import { FlushQueue } from "../http2/flush-queue.ts";
 import { HeldPings } from "../http2/held-pings.ts";
 import { DEFAULT_KEEPALIVE, type KeepaliveOptions } from "../http2/keepalive.ts";
 import { ClientMemory, UNLIMITED } from "../socket/client-memory.ts";
+import type { ConnectionObserver } from "../socket/connection-info.ts";
 import { DEFAULT_LIMITS, type TransportLimits } from "../socket/limits.ts";
 import { socketInfo } from "../socket/socket-info.ts";
 import { InputBuffer } from "../socket/socket-input.ts";
@@ -74,6 +75,7 @@ export interface TransportOptions {
   readonly shedder?: ClientShedder | undefined;
   /** Called for each new connection, before it has sent anything. */
   readonly onAccepted?: (() => void) | undefined;
+  readonly observer?: ConnectionObserver | undefined;
   /** The shared buffer into which sockets are read. */
   readonly input?: InputBuffer | undefined;
 }
@@ -91,11 +93,13 @@ export class Transport {
   readonly #reads: TurnBudget;
   readonly #deadlines: Deadlines;
   readonly #connections: Set<ServerConnection>;
+  readonly #observer: ConnectionObserver | undefined;
   readonly #sweeper: Timer;
 
   constructor(options: TransportOptions) {
     this.metrics = options.metrics ?? new TransportMetrics();
     this.#clock = options.clock;
+    this.#observer = options.observer;
     this.#limits = { ...DEFAULT_LIMITS, ...options.limits };
     const memory = options.isForMonitoring === true ? undefined : options.clientMemory;
     this.#incoming = new IncomingSockets(
@@ -146,6 +150,7 @@ export class Transport {
             clientMemory,
             upgrade: options.upgrade,
             uploadPath: options.uploadPath,
+            observer: options.observer,
           });
     this.#buffers = new OutputBufferPool();
     this.#input = options.input ?? new InputBuffer();
@@ -189,9 +194,11 @@ export class Transport {
       socketInfo(socket),
       (gone) => {
         this.#connections.delete(gone);
+        this.#observer?.onDisconnect(gone.info);
       },
     );
     this.#connections.add(connection);
+    this.#observer?.onConnect(connection.info);
     // This callback runs when a connection beyond the memory budget (guests.ts) must close. Drain it in a later turn,
     // so that the error response of its rejected call is sent first.
     connection.account.admitGuest = this.#incoming.guestAdmission(socket, () =>

@@ -11,3 +11,9 @@ export interface ConnectionInfo {
       }
     | undefined;
 }
+
+/** Learns of each accepted connection once its protocol is known, and of its end. */
+export interface ConnectionObserver {
+  onConnect(connection: ConnectionInfo): void;
+  onDisconnect(connection: ConnectionInfo): void;
+}
