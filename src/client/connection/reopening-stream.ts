@@ -7,7 +7,7 @@
  *   idle -- wake() --> connecting --> open -- the call ends --> idle -- retry() --> waiting --> connecting
  * ```
  *
- * etcdctl loads this file at every start, so it imports only types.
+ * This file imports only types, so that etcdctl's small bundle (etcdctl-core.ts) does not include the client.
  */
 import type { Clock, Timer } from "../../base/io/clock.ts";
 import type { CallListener, CallStatus, GrpcClientCall } from "../../wire/client/grpc-client-call.ts";
