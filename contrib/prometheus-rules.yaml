@@ -245,6 +245,18 @@ groups:
         annotations:
           summary: "The copy on {{ $labels.instance }} is {{ $value | humanizeDuration }} behind its source. Run etcdctl doctor."
           runbook: docs/guide/runbook.md#a-standby-stops-or-lags
+      # Short-lived certificates are usually renewed with a third of their lifetime left.
+      - alert: EtcdCertificateExpiring
+        expr: >-
+          etcd_ts_certificate_not_after_timestamp_seconds{job="etcd"} - time() < 30 * 86400
+          and etcd_ts_certificate_not_after_timestamp_seconds{job="etcd"} - time() < 0.2 * (
+          etcd_ts_certificate_not_after_timestamp_seconds{job="etcd"}
+          - etcd_ts_certificate_not_before_timestamp_seconds{job="etcd"})
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "A certificate in --{{ $labels.file }} of {{ $labels.instance }} has {{ $value | humanizeDuration }} left. Run etcdctl doctor."
+          runbook: docs/guide/runbook.md#a-certificate-expires-or-is-rejected
       - alert: EtcdMemoryLow
         expr: etcd_ts_memory_needed_bytes{job="etcd"} / etcd_ts_memory_limit_bytes{job="etcd"} > 0.9
         for: 5m

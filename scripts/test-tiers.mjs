@@ -130,6 +130,7 @@ export const LONG = [
   "test/start/self-repair.test.ts",
   "test/sim/wal-catch-up.test.ts",
   "test/sim/write-overload.test.ts",
+  "test/features/clients/certificates.test.ts",
   "test/features/integrity/damaged-disk.test.ts",
   "test/start/damaged-files.test.ts",
   "test/etcd/disk/full-disk.test.ts",

@@ -6,6 +6,7 @@
 import { idHex } from "../base/bytes.ts";
 import { urlTexts } from "../base/go/go-url.ts";
 import { AcceptingTurns } from "../base/io/accepting-turns.ts";
+import { SILENT_LOGGER } from "../base/io/logger.ts";
 import { cpuWaitReader } from "../base/io/node/cpu-wait.ts";
 import { memoryLimits } from "../base/io/node/memory-usage.ts";
 import { ServingStatus } from "../base/proto/generated/health.ts";
@@ -140,6 +141,7 @@ async function launchMember(plan: LaunchPlan, platform: Platform, parts: StartPa
       network: plan.network(peers.network),
       stored,
       standby,
+      tls: { ...tls, dialerOf: (options) => peerDialer(config, { ...platform, logger: SILENT_LOGGER }, options) },
       tracer: tracing?.tracer,
       onEnd,
       mayRestart: parts.mayRestart,

@@ -7,6 +7,7 @@ import type { MemberEnvironment, Platform } from "../etcd/member/member-environm
 import type { PeerRequests } from "../etcd/member/peer-transport.ts";
 import { auditFeature } from "../features/audit/feature.ts";
 import { backupFeature } from "../features/backup/feature.ts";
+import type { MemberTls } from "../features/clients/certificates/certificate-service.ts";
 import { clientsFeature } from "../features/clients/feature.ts";
 import { healthFeature } from "../features/health/feature.ts";
 import { integrityFeature } from "../features/integrity/feature.ts";
@@ -22,6 +23,8 @@ export interface FeatureParts extends MemberEnvironment, Pick<ProofParts, "suspi
   readonly services: MemberServices;
   readonly standby: StandbySetup | undefined;
   readonly requests: PeerRequests;
+  /** Undefined for a member without listeners, as in the simulator. */
+  readonly tls: MemberTls | undefined;
 }
 
 /**

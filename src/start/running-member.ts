@@ -57,6 +57,7 @@ export async function runMember(
     /** The existing data, from `launch-plan.ts`. Undefined for a first start. */
     stored?: StoredData | undefined;
     standby?: StandbySetup | undefined;
+    tls?: FeatureParts["tls"];
     onEnd: (reason: Error) => void;
     /** True if the caller can start the member again in this process. */
     mayRestart?: boolean;
@@ -128,6 +129,7 @@ export async function runMember(
     services,
     requests: network.requests,
     standby: options.standby,
+    tls: options.tls,
     suspicion: options.stored?.proof,
     onObstacle(obstacle) {
       for (const listener of onObstacle) listener(obstacle);

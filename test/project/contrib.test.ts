@@ -12,9 +12,11 @@ import { repository } from "../support/repository.ts";
 
 const read = (name: string): string => readFileSync(join(repository, "contrib", name), "utf8");
 
-/** Shown once there are peers, alarms, a backup, a source to follow, keys or quotas. */
+/** Shown once there are peers, alarms, TLS, a backup, a source to follow, keys or quotas. */
 const LATER: readonly string[] = [
   "etcd_ts_catch_up_not_gaining",
+  "etcd_ts_certificate_not_after_timestamp_seconds",
+  "etcd_ts_certificate_not_before_timestamp_seconds",
   "etcd_ts_cpu_wait_ratio",
   "etcd_ts_follow_lag_seconds",
   "etcd_ts_follow_state",

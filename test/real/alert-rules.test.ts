@@ -33,6 +33,10 @@ function slowHistogram(name: string): Case {
   return oneMember(bucket("0.01"), all, perMinute(50), { [bucket("2")]: all, [bucket("+Inf")]: all });
 }
 
+const day = (days: number): string => level(days * 86_400);
+const certificate = (end: string): string =>
+  `etcd_ts_certificate_not_${end}_timestamp_seconds{file="cert-file",sha256="01:02:03:04"}`;
+
 const CASES: Readonly<Record<string, Case>> = {
   EtcdMemberDown: oneMember("up", level(1), level(0)),
   EtcdNoQuorum: { firing: { up: [1, 0, 0].map(level) }, quiet: { up: [1, 1, 0].map(level) } },
@@ -108,6 +112,14 @@ const CASES: Readonly<Record<string, Case>> = {
     },
   ),
   EtcdPeerSlow: slowHistogram("etcd_network_peer_round_trip_time_seconds"),
+  // A lifetime of a year with ten days left. A certificate of one day, half used, is no reason for an alert.
+  EtcdCertificateExpiring: {
+    firing: {
+      [certificate("after")]: [300, 300, 10].map(day),
+      [certificate("before")]: [-65, -65, -355].map(day),
+    },
+    quiet: { [certificate("after")]: [300, 40, 0.5].map(day), [certificate("before")]: [-65, -3600, -0.5].map(day) },
+  },
   EtcdMemoryLow: oneMember("etcd_ts_memory_needed_bytes", level(80), level(95), {
     etcd_ts_memory_limit_bytes: level(100),
   }),

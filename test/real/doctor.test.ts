@@ -219,8 +219,9 @@ for (const kind of ["ours", "real"] as const) {
     const tls = [`--cacert=${ca}.crt`, `--cert=${user}.crt`, `--key=${user}.key`];
 
     const { checks } = await expectFindings([], url, ...tls, ...PATIENT);
-    for (const name of ["certificates", "disk-latency"])
-      assert.equal(checks.find((check) => check.name === name)!.status, "passed", name);
+    const statusOf = (name: string): string => checks.find((check) => check.name === name)!.status;
+    assert.equal(statusOf("disk-latency"), "passed");
+    assert.equal(statusOf("certificates"), kind === "real" ? "incomplete" : "passed");
     await expectFindings(["handshake-failed"], url, tls[0]!);
     await expectFindings(["handshake-failed"], url.replace("https", "http"));
     save("user", expiring(3));

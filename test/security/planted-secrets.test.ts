@@ -16,6 +16,7 @@ import { gunzipSync } from "node:zlib";
 import { stringify } from "yaml";
 import { idHex, utf8 } from "../../src/base/bytes.ts";
 import { hostUrl } from "../../src/base/go/go-url.ts";
+import { LIST_CERTIFICATES, TRY_CERTIFICATES } from "../../src/base/proto/certificate-methods.ts";
 import { LeaderRequest } from "../../src/base/proto/generated/election.ts";
 import * as rpc from "../../src/base/proto/generated/rpc.ts";
 import { EtcdClient } from "../../src/client/index.ts";
@@ -255,6 +256,23 @@ test("no route, log or archive gives out a planted secret", { timeout: 300_000 }
     for (const [path, kind] of PEER_ROUTES)
       if (kind !== "status") assert.match(await send(standbyPeerUrl!.text + path, {}, ""), /^403 /, path);
     assert.match(await send(`${peerUrls[0]}/raft/database`, { certificate }, undefined, fromPeer), /^403 /);
+  });
+
+  await t.test("in the calls for certificates, which name clients only to root, and never hold a key", async () => {
+    const name = "planted-client-name";
+    await using client = new EtcdClient({
+      endpoints: clientUrl,
+      tls: { ca: authority.cert, ...authority.issue({ commonName: name }) },
+      timeoutMs: LIMIT_MS,
+    });
+    await assert.rejects(client.get("key"), /permission denied/);
+    const paths = [LIST_CERTIFICATES.path, TRY_CERTIFICATES.path];
+    const sought = [...secrets, name, server.key.split("\n")[2]!];
+    assert.deepEqual(secretsIn((await callAll(clientUrl, paths, asRoot)).join(), sought), [name]);
+    for (const certificate of [authority.issue(), authority.issue({ commonName: "guest" })])
+      for (const text of await callAll(clientUrl, paths, { certificate }))
+        requireNone("certificates", text, [...sought, "one CA for all"]);
+    requireNone("metrics", await send(`${metricsUrl!.text}/metrics`, {}), sought);
   });
 
   await t.test("in errors, logs and the audit log, which may name keys", () => {

@@ -6,6 +6,7 @@ import { humanBytes } from "../../base/text/human-bytes.ts";
 import { shellCommand } from "../../base/text/shell-quote.ts";
 import { terminalText } from "../../base/text/terminal-text.ts";
 import { wrappedText } from "../../base/text/wrapped-text.ts";
+import { authorityLines } from "./authorities.ts";
 import type { Finding } from "./finding.ts";
 import type { CheckReport, MemberReport, Report, ReportedActivity } from "./report.ts";
 
@@ -20,9 +21,11 @@ export function reportJson(report: Report): string {
 }
 
 export function reportText(report: Report): string {
+  const certificates = report.checks.find(({ name }) => name === "certificates");
   const sections = [
     heading(report),
     memberTable(report),
+    authorityLines(report.authorities ?? [], certificates?.skipped.length === 0),
     ...report.findings.map(findingLines),
     checkLines(report.checks),
     [verdict(report)],

@@ -7,6 +7,7 @@ import type { CatchUp } from "../../base/catch-up.ts";
 import type { Activity } from "../../base/member-activity.ts";
 import type { FollowStatus } from "../../base/proto/follow-methods.ts";
 import { CONFIG_FILE_NOTE } from "../../base/text/settings-form.ts";
+import { type Authority, authoritiesOf } from "./authorities.ts";
 import { checkActivity } from "./checks/activity.ts";
 import { checkHashes, checkVersions } from "./checks/agreement.ts";
 import { checkLag, checkQuorum, checkUnstarted } from "./checks/consensus.ts";
@@ -23,6 +24,7 @@ import { checkReachability } from "./checks/reachability.ts";
 import { checkRejoin } from "./checks/rejoin.ts";
 import { checkSickness } from "./checks/sickness.ts";
 import { checkAlarms, checkSpace } from "./checks/storage.ts";
+import { checkTrust } from "./checks/trust.ts";
 import {
   isAvailabilityUnknown,
   isAvailable,
@@ -39,6 +41,7 @@ import {
 } from "./cluster-facts.ts";
 import type { Check, Etcdctl, Finding, Results, Severity } from "./finding.ts";
 import { activeLabels } from "./metrics.ts";
+import { withoutNeedlessRecovery } from "./recovery-guard.ts";
 import {
   isResponding,
   type ListedMember,
@@ -87,6 +90,8 @@ export interface Report {
   readonly members: readonly MemberReport[];
   /** Starting members that are not in the member list. Absent if there are none. */
   readonly unlisted?: readonly (UnlistedMember & { readonly activity: ReportedActivity })[];
+  /** The CAs that the members' ports trust. Absent if none is known. */
+  readonly authorities?: readonly Authority[];
   /** The findings, critical ones first. */
   readonly findings: readonly (Finding & { readonly check: string })[];
   readonly checks: readonly CheckReport[];
@@ -120,6 +125,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
   "peer-latency": needsEachMember(checkPeerLatency),
   *certificates(survey) {
     yield* checkCertificates(survey);
+    yield* checkTrust(survey);
     yield* checkPeerAccess(survey);
   },
   versions: needsEachMember(checkVersions),
@@ -132,7 +138,7 @@ const CHECKS_WITHOUT_COPY = ["follow", "reachability", "damage", "memory", "cert
  * Codes of the findings to list first, so that causes come before their effects. For example, an invalid certificate
  * causes failed handshakes and a lost quorum.
  */
-const FIRST = ["certificate-invalid", "separate-clusters", "data-differs", "majority-lost"];
+const FIRST = ["certificate-invalid", "certificate-rejected", "separate-clusters", "data-differs", "majority-lost"];
 /**
  * Without a quorum, disk damage is listed first. A recovery stops all members, and a damaged member may hold the last
  * copy of the data only while it keeps running.
@@ -152,7 +158,7 @@ export function diagnose(survey: Survey, etcdctl: Etcdctl = plainEtcdctl): Repor
     const skipped = [...new Set(results.flatMap((result) => ("skipped" in result ? result.skipped : [])))];
     const notes = results.flatMap((result) => ("note" in result ? result.note : []));
     if (needsConfigFileNote(survey, found) && !needsConfigFileNote(survey, findings)) notes.push(CONFIG_FILE_NOTE);
-    findings.push(...found.map((finding) => ({ check: name, ...finding })));
+    findings.push(...found.map((finding) => withoutNeedlessRecovery(survey, { check: name, ...finding })));
     const status = found.length > 0 ? "failed" : skipped.length > 0 ? "incomplete" : "passed";
     return { name, status, skipped, ...(notes.length > 0 ? { notes } : {}) };
   });
@@ -162,6 +168,7 @@ export function diagnose(survey: Survey, etcdctl: Etcdctl = plainEtcdctl): Repor
     ...each,
     activity: { ...each.activity, isStuck: isStuck(each) },
   }));
+  const authorities = authoritiesOf(survey);
   return {
     status: findings[0]?.severity ?? "healthy",
     clusterId: survey.clusterId,
@@ -169,6 +176,7 @@ export function diagnose(survey: Survey, etcdctl: Etcdctl = plainEtcdctl): Repor
     quorum: quorumOf(survey),
     members: survey.members.map((member) => memberReport(survey, member)),
     ...(unlisted.length > 0 && { unlisted }),
+    ...(authorities.length > 0 && { authorities }),
     findings,
     checks,
   };

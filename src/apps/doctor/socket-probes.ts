@@ -82,7 +82,9 @@ export async function probePort(url: string, options: ProbeOptions): Promise<Por
     const secure = connectTls({ ...tlsFor(endpoint, options), socket, rejectUnauthorized: false });
     socket = secure;
     await once(secure, "secureConnect", { signal });
-    return { ...port, certificates: { ok: true, value: certificatesOf(secure) } };
+    const chain = serverChainOf(secure);
+    const certificates = { ok: true, value: certificatesOf(chain, secure) } as const;
+    return { ...port, certificates, chain: chain.map(({ raw }) => raw.toString("base64")) };
   } catch (error) {
     return { ...port, certificates: socketFailure(error, signal) };
   } finally {
@@ -116,13 +118,18 @@ function tlsFor(endpoint: Endpoint, options: ProbeOptions): DialTls | undefined 
   return { ...tls, servername: tlsServerName(tls?.servername ?? serverNameOf(endpoint.address)) };
 }
 
-function certificatesOf(socket: TLSSocket): Certificate[] {
+function serverChainOf(socket: TLSSocket): PeerCertificate[] {
   let current = socket.getPeerCertificate(true);
-  const chain = [summarize("server", current)];
+  const chain = [current];
   while (current.issuerCertificate && current.issuerCertificate !== current && chain.length < CHAIN_LENGTH_MAX) {
     current = current.issuerCertificate;
-    chain.push(summarize("CA", current));
+    chain.push(current);
   }
+  return chain;
+}
+
+function certificatesOf(served: readonly PeerCertificate[], socket: TLSSocket): Certificate[] {
+  const chain = served.map((each, at) => summarize(at === 0 ? "server" : "CA", each));
   const own = socket.getCertificate();
   return own !== null && "valid_to" in own ? [...chain, summarize("client", own)] : chain;
 }

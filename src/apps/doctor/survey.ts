@@ -4,10 +4,12 @@
  */
 import type { CatchUp } from "../../base/catch-up.ts";
 import type { Activity, ActivityReport, ListedMember } from "../../base/member-activity.ts";
+import type { EncodedChain } from "../../base/proto/certificate-methods.ts";
 import type { FollowStatus } from "../../base/proto/follow-methods.ts";
 import type { ConnectionFailure } from "../../wire/client/connection-advice.ts";
 import type { ResourceContents } from "./key-groups.ts";
 import type { Metrics } from "./metrics.ts";
+import type { TrustSurvey } from "./trust-survey.ts";
 
 export interface Failure {
   readonly ok: false;
@@ -39,6 +41,8 @@ export interface PortSurvey {
   readonly isOpen: boolean;
   /** The certificates seen in the TLS handshake. Empty without TLS. */
   readonly certificates: Probe<readonly Certificate[]>;
+  /** The server's chain in that handshake. */
+  readonly chain?: EncodedChain;
 }
 
 /** The state that a member reports about itself. All IDs in a survey are hexadecimal. */
@@ -167,6 +171,8 @@ export interface Survey {
   readonly isForwarded?: boolean;
   /** The certificates in doctor's own TLS settings, which are known without a handshake. */
   readonly ownCertificates?: readonly Certificate[];
+  /** What new handshakes would do. Undefined if no URL uses TLS, or if the peer ports were skipped. */
+  readonly trust?: TrustSurvey | undefined;
   /** How doctor connected. Suggested commands may need the same login and TLS options. */
   readonly access?: { readonly hasLogin: boolean; readonly skipsVerification: boolean };
   /**

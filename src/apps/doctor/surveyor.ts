@@ -43,6 +43,7 @@ import {
   type RespondingMember,
   type Survey,
 } from "./survey.ts";
+import { surveyTrust, usesTls } from "./trust-survey.ts";
 
 export interface SurveyorOptions extends EtcdClientOptions {
   readonly endpoints: readonly string[];
@@ -54,7 +55,10 @@ export interface SurveyOptions {
    * compared only if they look like separate clusters.
    */
   readonly skipHashes?: boolean;
-  /** Skips the peer port probes. A member logs a warning when its peer port rejects doctor's client certificate. */
+  /**
+   * Skips the peer port probes, and the trial of new handshakes. A member logs a warning when its peer port rejects a
+   * certificate.
+   */
   readonly skipPeerPorts?: boolean;
   /**
    * Skips sampling the resources whose writes are rejected because they filled the database. Sampling lists their keys
@@ -110,11 +114,13 @@ export class Surveyor {
     );
     const { skipHashes = false, skipContents = false } = options;
     const prober = { call: this.#call.bind(this), metrics: this.metrics.bind(this), page: this.page.bind(this) };
-    const [members, differences] = await Promise.all([
+    const triesHandshakes = options.skipPeerPorts !== true && usesTls(survey);
+    const [members, differences, trust] = await Promise.all([
       withAbsentMembers(survey, skipContents ? undefined : prober.page),
       !skipHashes || looksDivided(replicas) ? compareEndpoints(replicas, prober) : undefined,
+      triesHandshakes ? surveyTrust(survey, prober.call, this.#options.timeoutMs!) : undefined,
     ]);
-    return { ...survey, differences, members: skipHashes ? members : await this.#withHashes(members) };
+    return { ...survey, differences, trust, members: skipHashes ? members : await this.#withHashes(members) };
   }
 
   async #observe(
@@ -230,7 +236,9 @@ export class Surveyor {
       return proxySurvey(url, (await sockets)[1]);
     if (!list.ok && probes.namesWithoutLogin === true)
       list = this.#listWithoutLogin((await sockets)[0], await activities) ?? list;
-    for (const member of list.ok ? list.value : []) this.#visitMember(member, probes);
+    // A member that is cut off cannot tell whether the others serve without it, so ask those that it knows.
+    const known = list.ok ? list.value : status.ok ? [] : ((await activities)[0]?.memberList ?? []);
+    for (const member of known) this.#visitMember(member, probes);
     // A damaged member rejects reads although it takes part in Raft, so a test read would prove nothing.
     const isDamaged = status.ok && status.value.errors.some((text) => reportedDamage(text) !== undefined);
     const lacksCopy = status.ok && status.value.errors.includes(NO_COPY);

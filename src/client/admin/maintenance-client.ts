@@ -6,6 +6,14 @@
 import { utf8, utf8Text } from "../../base/bytes.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import {
+  type CertificateTrial,
+  LIST_CERTIFICATES,
+  type ListCertificatesRequest,
+  type MemberCertificates,
+  TRY_CERTIFICATES,
+  type TryCertificatesRequest,
+} from "../../base/proto/certificate-methods.ts";
+import {
   FOLLOW_PROMOTE,
   FOLLOW_RESET,
   FOLLOW_STATUS,
@@ -87,6 +95,20 @@ export class MaintenanceClient {
    */
   async resourceMetrics(options: MemberOptions = {}): Promise<string> {
     return utf8Text((await this.#caller.unary(RESOURCE_METRICS, {}, "read", options, this.#pin(options))).blob);
+  }
+
+  /** @internal */
+  async listCertificates(request: ListCertificatesRequest): Promise<MemberCertificates> {
+    const blob = utf8(JSON.stringify(request));
+    return JSON.parse(
+      utf8Text((await this.#caller.unary(LIST_CERTIFICATES, { blob }, "read", {}, this.#pin({}))).blob),
+    );
+  }
+
+  /** @internal */
+  async tryCertificates(request: TryCertificatesRequest): Promise<CertificateTrial> {
+    const blob = utf8(JSON.stringify(request));
+    return JSON.parse(utf8Text((await this.#caller.unary(TRY_CERTIFICATES, { blob }, "read", {}, this.#pin({}))).blob));
   }
 
   /**

@@ -8,6 +8,10 @@ export interface ConnectionInfo {
         /** Empty if the peer sent no certificate, or one without a common name. */
         readonly peerCommonName: string;
         readonly authorized: boolean;
+        /** The certificates that the peer sent (peer-chain.ts). Undefined without any, and once the socket is closed. */
+        readonly peerChain?:
+          | { readonly raw: Uint8Array; issuers(): readonly { readonly raw: Uint8Array }[] }
+          | undefined;
       }
     | undefined;
 }

@@ -34,5 +34,8 @@ function tlsInfo(socket: TLSSocket): NonNullable<ConnectionInfo["tls"]> {
       return name;
     },
     authorized: socket.authorized,
+    get peerChain() {
+      return socket.destroyed ? undefined : chain;
+    },
   };
 }

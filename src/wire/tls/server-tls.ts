@@ -44,6 +44,8 @@ export interface ServerTls {
    * changes.
    */
   readonly dialPeers: () => DialTls;
+  /** The settings from which all of these were made. */
+  readonly settings: Readonly<Record<"client" | "peer", TlsSettings>>;
 }
 
 /**
@@ -69,6 +71,7 @@ export function prepareTls(config: StandbyConfig, platform: TlsPlatform): Server
     peer: listenerTls(peer, platform, !peer.files.skipClientSanVerification),
     metrics: isUsed ? listenerTls(client, platform, !client.files.skipClientSanVerification) : undefined,
     dialPeers: dialTls(peer, platform),
+    settings: { client, peer },
   };
 }
 

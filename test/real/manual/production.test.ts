@@ -201,7 +201,7 @@ describe("the guides' path under systemd", { skip }, () => {
   });
 
   step("both CAs are replaced, and the cluster serves after every change of a member", () => {
-    const [trustBoth, placeCas, issueClients, dropOld] = guide("tls-and-users", "Replace the CAs");
+    const [trustBoth, placeCas, issueClients, whoNeeds, dropOld] = guide("tls-and-users", "Replace the CAs");
     const [issue, place] = guide("tls-and-users", "Renew a certificate");
     const distribute = (block: string): void => {
       for (const member of members) {
@@ -214,11 +214,16 @@ describe("the guides' path under systemd", { skip }, () => {
     distribute(placeCas!);
     // Too early: the members still have their old certificates.
     workstation.paste(dropOld!, "test -e new-ca.crt");
+    const needs = (): string =>
+      workstation.paste(`${whoNeeds!.trim()} --dial-timeout 20s || true`).replace(/\s+/g, " ");
+    assert.match(needs(), /"etcd-peer-ca" \(.{24}\): needed by the peer certificates of a, b, c/);
     for (const { name, address } of members)
       workstation.paste(issue!.replace(/ a(?=[ /])/g, ` ${name}`).replaceAll("10.0.0.1", address));
     workstation.paste(VERIFY_STRICTLY);
     distribute(place!);
-    workstation.paste(issueClients!, dropOld!, "test ! -e old-cas");
+    workstation.paste(issueClients!);
+    assert.match(needs(), /"etcd-peer-ca" \(.{24}\): needed by no member or connected client/);
+    workstation.paste(dropOld!, "test ! -e old-cas");
     distribute(placeCas!);
     workstation.paste("if ETCDCTL_CERT=former.crt ETCDCTL_KEY=former.key etcdctl get greeting; then exit 1; fi");
     // The peers must accept each other on new connections too.

@@ -92,7 +92,7 @@ function* checkJoinCertificates(survey: Survey): Results {
   }
 }
 
-function validity(
+export function validity(
   { notBeforeMs, notAfterMs }: Pick<Certificate, "notBeforeMs" | "notAfterMs">,
   nowMs: number,
 ): Pick<Finding, "code" | "severity" | "summary"> | undefined {
@@ -224,7 +224,7 @@ function staleBackup({ atMs }: Survey, newestMs: number, url: string): Finding {
   };
 }
 
-function timeText(ms: number): string {
+export function timeText(ms: number): string {
   return new Date(ms).toISOString().replace(/\.\d+/, "");
 }
 
