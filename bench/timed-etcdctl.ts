@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { closeSync, openSync } from "node:fs";
+import { closeSync, openSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { repository } from "../test/real/reference.ts";
@@ -10,6 +10,12 @@ import { repository } from "../test/real/reference.ts";
 const DOCTOR_WARNINGS = 4;
 /** Linux. getrusage() would also count the parent's memory at the fork. */
 const PEAK_PROBE = `data:text/javascript,import fs from "node:fs"; process.on("exit", () => fs.writeSync(2, fs.readFileSync("/proc/self/status")))`;
+
+/** The CPU time of the child processes that have exited. Linux. */
+export function commandCpuSeconds(): number {
+  const fields = readFileSync("/proc/self/stat", "utf8").split(") ")[1]!.split(" ");
+  return (Number(fields[13]) + Number(fields[14])) / 100;
+}
 
 export async function timedEtcdctl(
   args: readonly string[],

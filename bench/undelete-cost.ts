@@ -16,7 +16,7 @@ import { OUR_ETCD, startMember, temporaryFolder } from "../test/real/reference.t
 import { encryptionConfig, sealWith } from "../test/support/encryption.ts";
 import { jsonValue, message, protobufValue, TERMINATING } from "../test/support/kubernetes-values.ts";
 import { cpuSeconds } from "./figures.ts";
-import { timedEtcdctl } from "./timed-etcdctl.ts";
+import { commandCpuSeconds, timedEtcdctl } from "./timed-etcdctl.ts";
 
 const { values } = parseArgs({
   options: {
@@ -44,12 +44,6 @@ function objectAt(i: number): Uint8Array {
   const kind = isSecret(i) ? "Secret" : "ConfigMap";
   const value = protobufValue({ apiVersion: "v1", kind }, message({ 1: metadata, 2: DATA }));
   return isSecret(i) ? seals[i % seals.length]!(keyOf(i), value) : value;
-}
-
-/** The CPU time of the child processes that have exited. Linux. */
-function commandCpuSeconds(): number {
-  const fields = readFileSync("/proc/self/stat", "utf8").split(") ")[1]!.split(" ");
-  return (Number(fields[13]) + Number(fields[14])) / 100;
 }
 
 async function inBatches(count: number, write: (batch: number[]) => Promise<unknown>): Promise<void> {

@@ -68,6 +68,7 @@ export const LONG = [
   "test/apps/inspect/backed-source.test.ts",
   "test/apps/inspect/commands.test.ts",
   "test/apps/inspect/encrypted.test.ts",
+  "test/apps/inspect/history-since.test.ts",
   "test/apps/inspect/limits.test.ts",
   "test/apps/inspect/selection-commands.test.ts",
   "test/etcd/memory/",

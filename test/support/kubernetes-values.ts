@@ -55,3 +55,9 @@ export function ownedBy(kindAndName: string): { ownerReferences: object[] } {
 }
 
 export const TERMINATING: object = { deletionTimestamp: "2026-01-01T00:00:00Z" };
+
+/** An entry of `managedFields` in protobuf, which is field 17 of the metadata. */
+export function managedBy(manager: string, timeMs: number, fields: string = "{}"): Buffer {
+  const time = message({ 1: Math.floor(timeMs / 1000), 2: 0 });
+  return message({ 1: manager, 2: "Update", 3: "v1", 4: time, 6: "FieldsV1", 7: message({ 1: fields }), 8: "" });
+}

@@ -20,6 +20,7 @@ import { archivedTimes } from "../inspect/archive-times.ts";
 import { BackedSource } from "../inspect/source/backed-source.ts";
 import { ClusterSource, userOf } from "../inspect/source/cluster-source.ts";
 import { openSource } from "../inspect/source/open-source.ts";
+import { isOutage } from "../inspect/source/outage.ts";
 import type { Source } from "../inspect/source/source.ts";
 import type { OwnAccess } from "./data/lock-out.ts";
 import { MomentCache } from "./data/moment-cache.ts";
@@ -132,6 +133,18 @@ export class Backend {
       findBackup: () => findOwnBackup(options),
     });
     return read(source).finally(() => source.close());
+  }
+
+  /** Like {@link backed}, but reads the backup alone if the cluster is down. */
+  async lasting<T>(read: (source: Source) => Promise<T>): Promise<T> {
+    const { environment, backup } = this.#options;
+    try {
+      return await this.backed({}, read);
+    } catch (error) {
+      if (backup === undefined || !isOutage(error)) throw error;
+      const source = await openSource(environment, backup.url, backup);
+      return await read(source).finally(() => source.close());
+    }
   }
 
   async overview(): Promise<Overview> {

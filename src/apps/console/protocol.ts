@@ -27,6 +27,8 @@ export interface Params {
    */
   timeMs: number;
   history: string;
+  /** As `history --since`. */
+  since: string;
   /** The number of keys that the user confirmed. The write fails if the actual number differs. */
   count: number;
   /** How many parts of the backup to search for deleted keys, from the newest on. Each may replay a base. */
@@ -92,12 +94,13 @@ export interface Calls {
    */
   versionTimes: Call<"revisions", never, Record<number, number>>;
   /** Returns the diff that `revision` made to a key. */
-  change: Call<"key" | "revision", At | Shown, ValueDiff>;
+  change: Call<"key" | "revision", "depth" | At | Shown, ValueDiff>;
   /** Compares the keys at an earlier moment with the newest state. */
   compare: Call<"prefix", At, Comparison>;
   compareKey: Call<"key", At | Shown, ValueDiff>;
   space: Call<"prefix" | "by", never, Space>;
   activity: Call<"query", never, null, ActivityBatch>;
+  pastChanges: Call<"query" | "since", never, PastChanges>;
   backups: Call<never, never, Backups>;
   /** Returns the revision that a restore to this time ends at. It needs no private key. */
   backupRevision: Call<"timeMs" | "history", never, { revision: number; warnings: readonly string[] }>;
@@ -419,6 +422,26 @@ export interface Rate {
   name: string;
   writesPerSecond: number;
   bytesPerSecond: number;
+}
+
+export interface PastChange {
+  key: string;
+  type: ChangeType | "deleting";
+  revision: number;
+  /** The sign is empty for an exact time. */
+  time: { sign: string; timeMs: number } | undefined;
+  manager: string;
+}
+
+export interface PastChanges {
+  /** The newest changes, oldest first. */
+  changes: readonly PastChange[];
+  events: number;
+  renewals: number;
+  isPartial: boolean;
+  warnings: readonly string[];
+  /** What the signs at times and managers mean. */
+  legend: readonly string[];
 }
 
 export interface ActivityBatch {

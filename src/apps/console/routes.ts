@@ -4,6 +4,7 @@
  */
 
 import { rawBytes } from "../../base/text/raw-text.ts";
+import { parseSince } from "../../recovery/backup/moment.ts";
 import { GROUP_BY } from "../inspect/grouping.ts";
 import { readKey, type ScanOptions } from "../inspect/source/scan.ts";
 import type { Source } from "../inspect/source/source.ts";
@@ -14,6 +15,7 @@ import { listLeases, readAccess } from "./data/access.ts";
 import { changeAccess, grantLease, leaseId, revokeLease } from "./data/access-writes.ts";
 import { listDeleted } from "./data/deleted.ts";
 import { listDifferences, listFolder, searchKeys } from "./data/listings.ts";
+import { listPastChanges } from "./data/past-changes.ts";
 import { Plans } from "./data/plans.ts";
 import { readChange, readValue, readVersions, valueDiff } from "./data/values.ts";
 import { countSelection, deleteSelection, putKey } from "./data/writes.ts";
@@ -53,7 +55,13 @@ export function routesOf(backend: Backend): Routes {
     value: { needs: ["key"], run: reading(readValue) },
     versions: { needs: ["key"], run: reading(readVersions) },
     versionTimes: { needs: ["revisions"], run: ({ revisions }) => backend.timesOf(revisionsOf(revisions)) },
-    change: { needs: ["key", "revision"], run: reading(readChange) },
+    change: {
+      needs: ["key", "revision"],
+      run: (params, context) =>
+        params.depth
+          ? backend.lasting((source) => readChange(source, params, scanOptions(params, context)))
+          : reading(readChange)(params, context),
+    },
     compare: {
       needs: ["prefix"],
       run: reading((source, { prefix }, options) =>
@@ -81,6 +89,13 @@ export function routesOf(backend: Backend): Routes {
       }),
     },
     activity: { needs: ["query"], run: ({ query }, context) => activity.stream(backend.cluster(), query, context) },
+    pastChanges: {
+      needs: ["query", "since"],
+      run: ({ query, since }, context) => {
+        const sinceMs = parseSince(since, Date.now());
+        return backend.lasting((source) => listPastChanges(source, { query, sinceMs }, scanOptions({}, context)));
+      },
+    },
     backups: { run: () => backend.backups() },
     backupRevision: { needs: ["timeMs", "history"], run: (moment) => backend.backupRevision(moment) },
     leases: { needs: ["query"], run: reading(listLeases) },

@@ -30,10 +30,13 @@ const ROUND_BYTES_MAX = 64 << 20;
 const EVENT_OVERHEAD_BYTES = 400;
 
 /** Visits the events up to a revision, in order. */
-export async function replayInRounds(read: StretchReader, { to, visit }: Pick<Stretch, "to" | "visit">): Promise<void> {
+export async function replayInRounds(
+  read: StretchReader,
+  { from: first = 1, to, visit }: Pick<Stretch, "to" | "visit"> & { readonly from?: number | undefined },
+): Promise<void> {
   let watches = 1;
   let stride = to;
-  for (let from = 1; from <= to;) {
+  for (let from = first; from <= to;) {
     const seen = { first: 0, last: 0, revisions: 0, bytes: 0 };
     const end = Math.min(to, from + watches * stride - 1);
     const count = (event: WatchEvent): void => {
@@ -41,7 +44,7 @@ export async function replayInRounds(read: StretchReader, { to, visit }: Pick<St
       if (modRevision !== seen.last) seen.revisions++;
       seen.first ||= modRevision;
       seen.last = modRevision;
-      seen.bytes += keyBytes.length + valueBytes.length + EVENT_OVERHEAD_BYTES;
+      seen.bytes += keyBytes.length + valueBytes.length + (event.prevKv?.valueBytes.length ?? 0) + EVENT_OVERHEAD_BYTES;
       visit(event);
     };
     const revisionsMax = watches === 1 ? BATCH_REVISIONS : 2 * BATCH_REVISIONS;

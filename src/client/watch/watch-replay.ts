@@ -16,6 +16,9 @@ const PROGRESS_INTERVAL_MS = 150;
 const SILENCE_MAX_MS = 120_000;
 
 export interface ReplayOptions {
+  /** The first revision to report. If it is set, the replay rejects with `Compacted` instead of skipping events. */
+  readonly from?: number | undefined;
+  readonly prevKv?: boolean | undefined;
   /** The last revision to report. The cluster must have reached it. */
   readonly revision: number;
   /** Requests no progress, and waits for an event of `revision`. The selector must cover all keys. */
@@ -38,7 +41,7 @@ export async function replayEvents(
   selector: KeySelector,
   options: ReplayOptions,
 ): Promise<number> {
-  const { revision, endsAtEvent, signal, visit } = options;
+  const { from, prevKv, revision, endsAtEvent, signal, visit } = options;
   const watchers = new Set<Watcher>();
   let compactRevision = 0;
   const read = async (stretch: Stretch): Promise<number> => {
@@ -47,7 +50,8 @@ export async function replayEvents(
     // The visitor is synchronous, so the queue drains after each response and the watch never needs to pause.
     const watcher = new SoleWatcher(stream, prefix, selector, {
       startRevision: stretch.from,
-      onCompaction: "skip",
+      ...(from === undefined && { onCompaction: "skip" }),
+      prevKv,
       queueMax: Number.MAX_SAFE_INTEGER,
     });
     watchers.add(watcher.on("compacted", (at) => (compactRevision = Math.max(compactRevision, at))));
@@ -60,7 +64,7 @@ export async function replayEvents(
   };
   signal?.addEventListener("abort", abort);
   try {
-    await replayInRounds(read, { to: revision, visit });
+    await replayInRounds(read, { from, to: revision, visit });
     return compactRevision;
   } finally {
     signal?.removeEventListener("abort", abort);

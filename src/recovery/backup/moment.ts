@@ -32,6 +32,12 @@ export function parseMoment(text: string, nowMs: number): number {
   return Math.floor(timeMs);
 }
 
+/** Like {@link parseMoment}, but a duration such as `10m` needs no "ago". */
+export function parseSince(text: string, nowMs: number): number {
+  const agoMs = durationMs(text.trim());
+  return /[a-z]/i.test(text) && agoMs >= 0 ? Math.floor(nowMs - agoMs) : parseMoment(text, nowMs);
+}
+
 /** Formats a time as RFC 3339 in UTC with milliseconds, which {@link parseMoment} reads back exactly. */
 export function momentText(timeMs: number): string {
   return new Date(timeMs).toISOString();

@@ -39,7 +39,7 @@ export async function kubernetesSnapshot(scenario: Scenario): Promise<void> {
   await ui.view("Access");
   await ui.sees("/registry/events/shop/opened", "Leases");
   await ui.view("Activity");
-  await ui.sees("Activity needs a live cluster");
+  await ui.sees("Live activity needs a cluster");
   await ui.view("Backups");
   await ui.sees("2 snapshots");
   await ui.labelled("Moment").press("PageDown");

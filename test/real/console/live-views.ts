@@ -53,6 +53,13 @@ export async function completeActivity(ui: ConsolePage, client: EtcdClient): Pro
     120_000,
   );
   await ui.audit("activity-gap");
+
+  await client.put("/past/brief", "");
+  await client.delete("/past/brief");
+  await ui.go("activity?filter=/past/");
+  await ui.button("10 min").click();
+  await ui.sees(/deleted.*\/past\/brief.*created.*\/past\/brief/, "Past changes");
+  await ui.audit("activity-past");
 }
 
 /** Enables authentication as etcd's manual does. */

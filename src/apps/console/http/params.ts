@@ -19,6 +19,7 @@ const TYPES: Readonly<Record<keyof Params, "string" | "number" | "boolean">> = {
   revisions: "string",
   timeMs: "number",
   history: "string",
+  since: "string",
   count: "number",
   depth: "number",
   loaded: "number",

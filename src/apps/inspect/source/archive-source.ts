@@ -11,12 +11,14 @@ import { withTemporaryDirectory } from "../../../base/io/node/temporary-director
 import type { ToolEnvironment } from "../../../etcd/disk/tool-environment.ts";
 import type { Archive } from "../../../recovery/backup/archive/archive.ts";
 import { type Catalog, type History, listArchive } from "../../../recovery/backup/archive/catalog.ts";
+import type { Point } from "../../../recovery/backup/archive/object-names.ts";
 import { parentOf } from "../../../recovery/backup/lineage/lineage.ts";
 import { pointText } from "../../../recovery/backup/moment.ts";
 import { openArchive } from "../../../recovery/backup/open-archive.ts";
 import { planRestore, type RestorePlan, selectHistories } from "../../../recovery/backup/restore/restore-plan.ts";
 import { buildDatabase } from "../../../recovery/backup/restore/snapshot-at.ts";
 import { timesInLineage } from "../archive-times.ts";
+import { type WindowTimes, windowTimes } from "../changes/window-times.ts";
 import { DatabaseSource } from "./database-source.ts";
 import type { KeySpan } from "./key-span.ts";
 import type { ScanOptions } from "./scan.ts";
@@ -29,6 +31,8 @@ import type {
   KeySize,
   LeaseInfo,
   ReadOptions,
+  ReplayRange,
+  ReplayVisitor,
   Retention,
   Source,
   SourceView,
@@ -41,6 +45,8 @@ export interface ArchiveOptions extends Pick<ScanOptions, "onProgress"> {
    * archive.
    */
   readonly timeMs?: number | undefined;
+  /** If set, a `timeMs` after the archive's end means that end, and this is called with it. Otherwise it is refused. */
+  readonly onEarlierEnd?: ((end: Point) => void) | undefined;
   /** The highest revision that the caller will read, so that replay can stop there. */
   readonly revision?: number | undefined;
   /**
@@ -93,12 +99,17 @@ export class ArchiveSource implements Source {
     try {
       const catalog = await listArchive(archive, options.onReplay);
       const context = { environment, archive, catalog, options };
-      const { timeMs, history, revision = 0 } = options;
+      const { history, revision = 0, onEarlierEnd } = options;
+      const isAfterEnd =
+        onEarlierEnd !== undefined &&
+        selectHistories(catalog, history).every(({ end }) => end.timeMs < (options.timeMs ?? 0));
+      const timeMs = isAfterEnd ? undefined : options.timeMs;
       // A revision outside the archived log may still be in the key history stored in a base snapshot.
       const isInLog = selectHistories(catalog, history).some(({ periods }) =>
         periods.some(({ from, to }) => from.revision <= revision && revision <= to.revision),
       );
       const plan = await planRestore(archive, { timeMs, history, revision: isInLog ? revision : undefined }, catalog);
+      if (isAfterEnd) onEarlierEnd(plan.point);
       return new ArchiveSource(context, plan.history, await build(context, plan));
     } catch (error) {
       archive.close();
@@ -128,6 +139,10 @@ export class ArchiveSource implements Source {
     return { compactRevision, earlierRevision: stretch && Math.min(compactRevision - 1, stretch.to) };
   }
 
+  replay(spans: readonly KeySpan[], range: ReplayRange, visit: ReplayVisitor): Promise<number> {
+    return this.#read(range, (database) => database.replay(spans, range, visit));
+  }
+
   leaseIds(): Promise<readonly bigint[]> {
     return this.#newest.leaseIds();
   }
@@ -142,6 +157,10 @@ export class ArchiveSource implements Source {
 
   timesOf(revisions: readonly number[]): Promise<ReadonlyMap<number, number>> {
     return timesInLineage(this.#context.archive, this.#context.catalog.lineage, this.#history.id, revisions);
+  }
+
+  timesSince(sinceMs: number): Promise<WindowTimes> {
+    return windowTimes(this.#context.archive, this.#context.catalog, { id: this.#history.id, sinceMs });
   }
 
   async discarded(): Promise<readonly Discarded[]> {

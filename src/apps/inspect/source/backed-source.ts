@@ -8,6 +8,7 @@ import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import { ToolError } from "../../../base/errors/tool-error.ts";
 import { EtcdError } from "../../../client/errors.ts";
 import type { ToolEnvironment } from "../../../etcd/disk/tool-environment.ts";
+import type { WindowTimes } from "../changes/window-times.ts";
 import type { ClusterBackup, ClusterBackupOptions } from "./cluster-backup.ts";
 import type { ClusterSource } from "./cluster-source.ts";
 import { compactionLimit, compactRevisionOf } from "./history-limit.ts";
@@ -22,6 +23,8 @@ import type {
   KeySize,
   LeaseInfo,
   ReadOptions,
+  ReplayRange,
+  ReplayVisitor,
   Retention,
   Source,
   SourceView,
@@ -89,6 +92,12 @@ export class BackedSource implements Source {
     return { compactRevision, earlierRevision };
   }
 
+  replay(spans: readonly KeySpan[], range: ReplayRange, visit: ReplayVisitor): Promise<number> {
+    return this.#cluster
+      .replay(spans, range, visit)
+      .catch(async (error: unknown) => (await this.#instead(error, range)).replay(spans, range, visit));
+  }
+
   leaseIds(options?: Cancellable): Promise<readonly bigint[]> {
     return this.#cluster.leaseIds(options);
   }
@@ -103,6 +112,16 @@ export class BackedSource implements Source {
 
   async timesOf(revisions: readonly number[]): Promise<ReadonlyMap<number, number>> {
     return (await this.#find()).backup?.timesOf(revisions) ?? new Map();
+  }
+
+  async timesSince(sinceMs: number, revision: number): Promise<WindowTimes | string> {
+    const lookup = await this.#find();
+    if (lookup.backup === undefined)
+      return obstacleHint(lookup) ?? "only a backup records them, and the cluster names none";
+    // The cluster's own history must stay readable if the backup's store fails.
+    return await lookup.backup
+      .timesSince(sinceMs, revision)
+      .catch((error: unknown) => obstacleHint({ ...lookup, obstacle: reasonOf(error) })!);
   }
 
   async discarded(): Promise<readonly Discarded[]> {

@@ -14,6 +14,7 @@ import { momentText } from "../../../recovery/backup/moment.ts";
 import { openArchive } from "../../../recovery/backup/open-archive.ts";
 import { planRestore } from "../../../recovery/backup/restore/restore-plan.ts";
 import { currentHistory, timesInLineage } from "../archive-times.ts";
+import { type WindowTimes, windowTimes } from "../changes/window-times.ts";
 import { type ArchiveOptions, ArchiveSource, archiveLimit } from "./archive-source.ts";
 import type { ClusterSource } from "./cluster-source.ts";
 import { retentionOf } from "./history-limit.ts";
@@ -122,6 +123,12 @@ export class ClusterBackup {
 
   timesOf(revisions: readonly number[]): Promise<ReadonlyMap<number, number>> {
     return timesInLineage(this.#parts.archive, this.#parts.ends.lineage, this.#own.id, revisions);
+  }
+
+  async timesSince(sinceMs: number, revision: number): Promise<WindowTimes> {
+    await this.reach(revision);
+    const { archive } = this.#parts;
+    return await windowTimes(archive, await listEnds(archive), { id: this.#own.id, sinceMs });
   }
 
   discarded(): Discarded[] {

@@ -10,6 +10,8 @@ import { EtcdError } from "../../../client/errors.ts";
 import type { EtcdClient, EtcdClientOptions } from "../../../client/etcd-client.ts";
 import type { KeySelector } from "../../../client/kv/key-range.ts";
 import type { KeyValue } from "../../../client/kv/key-value.ts";
+import type { ReplayOptions } from "../../../client/watch/watch-replay.ts";
+import type { WatchEvent } from "../../../client/watch/watch-types.ts";
 import { ALL_KEYS, coveredParts, type KeySpan, keySpan, requestSpan } from "./key-span.ts";
 import { undefinedOnError } from "./scan.ts";
 import type {
@@ -20,6 +22,8 @@ import type {
   KeySize,
   LeaseInfo,
   ReadOptions,
+  ReplayRange,
+  ReplayVisitor,
   Retention,
   Source,
   SourceView,
@@ -40,6 +44,8 @@ export interface ClusterSourceOptions extends Pick<EtcdClientOptions, "auth" | "
  */
 const PAGE_KEYS = 1000;
 const KEYS_ONLY_PAGE_KEYS = 10_000;
+/** The events of several key ranges are sorted in memory, this many revisions at a time. */
+const MERGED_REVISIONS = 5000;
 
 export class ClusterSource implements Source {
   readonly kind = "cluster";
@@ -85,18 +91,35 @@ export class ClusterSource implements Source {
     // Validate the revision with a read first. A read rejects a future revision, whereas a watch would wait for it.
     const { header } = await this.client.range(selectorOf(span), { ...this.#read(options), limit: 1, keysOnly: true });
     const { revision = header.revision, signal } = options;
-    if (this.#reportsProgressEarly === undefined) {
-      // A release that denies this call to a user is a recent one.
-      const status = await undefinedOnError("PermissionDenied", this.client.maintenance.status({ signal }));
-      this.#reportsProgressEarly = status !== undefined && reportsProgressEarly(status.version);
+    return await this.#events(span, { revision, signal, visit: ({ kv }) => visit(entryOf(kv)) }, visit);
+  }
+
+  async replay(spans: readonly KeySpan[], range: ReplayRange, visit: ReplayVisitor): Promise<number> {
+    const { signal } = range;
+    await this.client.range(selectorOf(spans[0]!), { ...this.#read(range), limit: 1, keysOnly: true });
+    let reached = range.from - 1;
+    // Events wait here until their revision is complete, because a compaction can end the watches at any time.
+    const pending: WatchEvent[] = [];
+    const flush = (revision: number): void => {
+      for (const { kv, prevKv } of pending.splice(0).sort((a, b) => a.kv.modRevision - b.kv.modRevision))
+        visit(entryOf(kv), () => prevKv && entryOf(prevKv));
+      reached = revision;
+    };
+    const add = (event: WatchEvent): void => {
+      const { modRevision } = event.kv;
+      if (spans.length === 1 && modRevision > reached + 1) flush(modRevision - 1);
+      pending.push(event);
+    };
+    while (reached < range.revision) {
+      const from = reached + 1;
+      const revision = spans.length === 1 ? range.revision : Math.min(range.revision, reached + MERGED_REVISIONS);
+      for (const span of spans) {
+        const read = this.#events(span, { from, revision, signal, prevKv: true, visit: add });
+        if ((await undefinedOnError("Compacted", read))?.compactRevision !== 0) return reached;
+      }
+      flush(revision);
     }
-    if (this.#reportsProgressEarly) return await this.#changesAmongAll(span, { revision, signal }, visit);
-    const compactRevision = await this.client.replay(selectorOf(span), {
-      revision,
-      signal,
-      visit: ({ kv }) => visit(entryOf(kv)),
-    });
-    return { compactRevision };
+    return reached;
   }
 
   leaseIds(options: Cancellable = {}): Promise<readonly bigint[]> {
@@ -129,12 +152,25 @@ export class ClusterSource implements Source {
 
   async close(): Promise<void> {}
 
+  /** `visitStored` gets the versions of the compaction's revision, if this release may have no events for them. */
+  async #events(span: KeySpan, options: ReplayOptions, visitStored?: (change: Entry) => void): Promise<Retention> {
+    const { signal } = options;
+    if (this.#reportsProgressEarly === undefined) {
+      // A release that denies this call to a user is a recent one.
+      const status = await undefinedOnError("PermissionDenied", this.client.maintenance.status({ signal }));
+      this.#reportsProgressEarly = status !== undefined && reportsProgressEarly(status.version);
+    }
+    if (this.#reportsProgressEarly) return await this.#changesAmongAll(span, options, visitStored);
+    return { compactRevision: await this.client.replay(selectorOf(span), options) };
+  }
+
   /** Each revision after the first changes some key, so a watch of all keys needs no progress response to end. */
   async #changesAmongAll(
     span: KeySpan,
-    { revision, signal }: Cancellable & { readonly revision: number },
-    visit: (change: Entry) => void,
+    options: ReplayOptions,
+    visitStored: ((change: Entry) => void) | undefined,
   ): Promise<Retention> {
+    const { revision, signal, visit } = options;
     if (revision <= 1) return { compactRevision: 0 };
     if ((await this.view(ALL_KEYS, { signal })).isPartial)
       throw new ToolError(
@@ -144,15 +180,14 @@ export class ClusterSource implements Source {
     const before = this.client.range(selectorOf(span), { ...this.#read({ revision: revision - 1, signal }), limit: 1 });
     if ((await undefinedOnError("Compacted", before)) === undefined) {
       for await (const entry of this.entries(span, { revision, signal }))
-        if (entry.modRevision === revision) visit(entry);
+        if (entry.modRevision === revision) visitStored?.(entry);
       return { compactRevision: revision };
     }
     const compactRevision = await this.client.replay(selectorOf(ALL_KEYS), {
-      revision,
+      ...options,
       endsAtEvent: true,
-      signal,
-      visit: ({ kv }) => {
-        if (coveredParts(keySpan(kv.keyBytes), [span]).length > 0) visit(entryOf(kv));
+      visit: (event) => {
+        if (coveredParts(keySpan(event.kv.keyBytes), [span]).length > 0) visit(event);
       },
     });
     return { compactRevision };

@@ -3,7 +3,7 @@
  * read.
  */
 
-import { EMPTY_BYTES } from "../../../base/bytes.ts";
+import { EMPTY_BYTES, latin1 } from "../../../base/bytes.ts";
 import { ETCD_ERRORS } from "../../../base/errors/etcd-error.ts";
 import { type Clock, yieldTurn } from "../../../base/io/clock.ts";
 import { permissionOf } from "../../../client/admin/auth-client.ts";
@@ -27,6 +27,8 @@ import type {
   KeySize,
   LeaseInfo,
   ReadOptions,
+  ReplayRange,
+  ReplayVisitor,
   Retention,
   Source,
   SourceView,
@@ -146,6 +148,26 @@ export class DatabaseSource implements Source {
       }
     }
     return { compactRevision: this.compactRevision };
+  }
+
+  async replay(spans: readonly KeySpan[], range: ReplayRange, visit: ReplayVisitor): Promise<number> {
+    const revision = this.#checkedRevision(range);
+    if (range.from < this.compactRevision) return range.from - 1;
+    const index = this.#index;
+    // A record with an empty key only carries a revision.
+    const bounds = spans.map(({ from, to }) => ({ from: latin1(from) || "\0", to: to && latin1(to) }));
+    const end = index.rowAfter(revision);
+    for (let row = index.rowAfter(range.from - 1); row < end; row++) {
+      if (row % SLICE_KEYS === 0) await yieldTurn(this.#clock);
+      if (range.signal?.aborted) throw abortedError(range.signal);
+      const key = index.key(row);
+      if (!bounds.some(({ from, to }) => from <= key && (to === undefined || key < to))) continue;
+      visit(this.#entry(row, {}), () => {
+        const previous = index.previousRow(row);
+        return previous === undefined ? undefined : this.#entry(previous, {});
+      });
+    }
+    return revision;
   }
 
   async leaseIds(): Promise<readonly bigint[]> {

@@ -15,10 +15,12 @@ export function pinnedSource(source: Source, revision: number): Source {
     count: (span, options) => source.count(span, pinned(options)),
     sizes: (span, options) => source.sizes(span, pinned(options)),
     changes: (span, options, visit) => source.changes(span, pinned(options), visit),
+    replay: (spans, range, visit) => source.replay(spans, range, visit),
     leaseIds: (options) => source.leaseIds(options),
     lease: (id, options) => source.lease(id, options),
     access: (options) => source.access(options),
     ...(source.timesOf && { timesOf: source.timesOf.bind(source) }),
+    ...(source.timesSince && { timesSince: source.timesSince.bind(source) }),
     historyLimit: () => historyLimit(source),
     close: async () => {},
   };

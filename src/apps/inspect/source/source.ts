@@ -8,6 +8,7 @@
 
 import type { KeyValue } from "../../../base/proto/generated/kv.ts";
 import type { Permission } from "../../../client/admin/auth-client.ts";
+import type { WindowTimes } from "../changes/window-times.ts";
 import type { KeySpan } from "./key-span.ts";
 
 /** One version of a key. In a deletion, `version` is 0 and only `key` and `modRevision` are set. */
@@ -48,6 +49,16 @@ export interface Retention {
   /** Set if a backup archive has older changes. To get them, call `changes()` again with this revision. */
   readonly earlierRevision?: number | undefined;
 }
+
+/** The revisions `from` to `revision`, including both. */
+export interface ReplayRange extends Cancellable {
+  readonly from: number;
+  readonly revision: number;
+}
+
+/** Reads the version that a change replaced. Undefined for a creation, and if that version was compacted. */
+export type Previous = () => Entry | undefined;
+export type ReplayVisitor = (change: Entry, previous: Previous) => void;
 
 /**
  * A restore that ended a continuous backup at revision `to`. A key that was created at `from` or later, and is missing
@@ -116,6 +127,11 @@ export interface Source {
   sizes(span: KeySpan, options?: ReadOptions): AsyncIterable<KeySize>;
   /** Visits the retained puts and deletions up to a revision. The changes of each key are visited oldest first. */
   changes(span: KeySpan, options: ReadOptions, visit: (change: Entry) => void): Promise<Retention>;
+  /**
+   * Visits the puts and deletions of a range in order of revision. Returns the last revision that it covered, which is
+   * lower than the range's end if the next one is compacted. `replayRange()` then continues in older history.
+   */
+  replay(spans: readonly KeySpan[], range: ReplayRange, visit: ReplayVisitor): Promise<number>;
   leaseIds(options?: Cancellable): Promise<readonly bigint[]>;
   lease(id: bigint, options?: Cancellable): Promise<LeaseInfo | undefined>;
   access(options?: Cancellable): Promise<AccessInfo>;
@@ -124,6 +140,11 @@ export interface Source {
    * backup archive implement this.
    */
   timesOf?(revisions: readonly number[]): Promise<ReadonlyMap<number, number>>;
+  /**
+   * Returns the times of the revisions from a moment up to `revision`, or the reason why the backup cannot be used.
+   * Only sources with a backup archive implement this.
+   */
+  timesSince?(sinceMs: number, revision: number): Promise<WindowTimes | string>;
   /** Only sources with a backup archive implement this. */
   discarded?(): Promise<readonly Discarded[]>;
   /** Implemented by sources whose history does not end at a compaction. Call it through `historyLimit()`. */

@@ -75,6 +75,31 @@ export class VersionIndex {
     return this.valueBytes(row) === DELETION ? undefined : row;
   }
 
+  /** Returns the first row after a revision, or the number of rows. */
+  rowAfter(revision: number): number {
+    let low = 0;
+    for (let high = this.#keys.length; low < high;) {
+      const middle = (low + high) >>> 1;
+      if (this.revision(middle) <= revision) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
+  /** Returns the row of the version that a row replaced, or undefined if that is a deletion or is not stored. */
+  previousRow(row: number): number | undefined {
+    const rank = this.#rankOf(this.key(row));
+    const first = this.#starts[rank]!;
+    let low = first;
+    for (let high = this.#starts[rank + 1]!; low < high;) {
+      const middle = (low + high) >>> 1;
+      if (this.#order[middle]! < row) low = middle + 1;
+      else high = middle;
+    }
+    const previous = low === first ? undefined : this.#order[low - 1]!;
+    return previous === undefined || this.valueBytes(previous) === DELETION ? undefined : previous;
+  }
+
   key(row: number): string {
     return this.#keys[row]!;
   }

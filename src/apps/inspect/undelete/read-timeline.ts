@@ -3,9 +3,9 @@
  * keys that the cluster no longer has are decoded, and no value is kept.
  */
 import { rawText } from "../../../base/text/raw-text.ts";
-import { textAt } from "../../kubernetes/document.ts";
+import { renewTimeMs } from "../../kubernetes/lease-clock.ts";
 import { type ObjectKey, parseObjectKey } from "../../kubernetes/object-key.ts";
-import { decodeStored, plainBytes } from "../../kubernetes/stored-value.ts";
+import { plainBytes } from "../../kubernetes/stored-value.ts";
 import type { Undecided } from "../selection/scope.ts";
 import type { KeySpan } from "../source/key-span.ts";
 import { progressCounter, type ScanOptions, scan } from "../source/scan.ts";
@@ -165,9 +165,8 @@ export class TimelineReader {
     else if (version === 1 || (isGone && sighting!.facts.path === undefined)) this.#edits.push({ revision, key });
     else if (isGone) this.#background.add(revision);
     if (path?.resource === "leases" && path.namespace === "kube-system") {
-      // The control plane renews these every few seconds, which makes them a clock.
-      const timeMs = Date.parse(textAt(decodeStored(change).object, "spec", "renewTime"));
-      if (!Number.isNaN(timeMs)) this.#leaseClock.push({ revision, timeMs });
+      const timeMs = renewTimeMs(change);
+      if (timeMs !== undefined) this.#leaseClock.push({ revision, timeMs });
     }
     return isTerminating;
   }

@@ -5,15 +5,16 @@ import { useEffect, useState } from "preact/hooks";
 import { listedChanges } from "../../change-list.ts";
 import { keyMatcher } from "../../key-names.ts";
 import { type ActivityBatch, CHANGES_MAX, type Change, type ChangeGap, type Rate } from "../../protocol.ts";
-import { Button, Dialog, SearchBox } from "../components/controls.tsx";
+import { Button, Dialog } from "../components/controls.tsx";
 import { Badge, Card, ChangeBadge, KeyLink, Meter, Name, PartialNote } from "../components/layout.tsx";
 import { Empty, Pending } from "../components/states.tsx";
 import { Diff } from "../components/value-view.tsx";
 import { VirtualList } from "../components/virtual-list.tsx";
 import { bytesText, dateTimeText, numberText, timeText } from "../format.ts";
 import { useRead, useSession } from "../state/calls.ts";
-import { href, navigate, route } from "../state/route.ts";
+import { href, route } from "../state/route.ts";
 import { useStore } from "../state/store.ts";
+import { ActivityControls, PastActivity } from "./past-activity.tsx";
 
 /** The changes received for a filter. */
 type Received = ActivityBatch & { filter: string };
@@ -25,13 +26,21 @@ const GAPS: Readonly<Record<ChangeGap["gap"], string>> = {
 };
 
 export function ActivityView(): VNode {
-  if (useSession().kind === "cluster") return <LiveActivity />;
+  const { since } = useStore(route).query;
+  const { kind } = useSession();
+  if (since !== undefined) return <PastActivity since={since} />;
+  if (kind === "cluster") return <LiveActivity />;
   return (
-    <div class="card fill">
-      <Empty icon={Activity} title="Activity needs a live cluster">
-        This source does not change. Its past changes are in each key's history.
-      </Empty>
-    </div>
+    <>
+      <div class="toolbar">
+        <ActivityControls />
+      </div>
+      <div class="card fill">
+        <Empty icon={Activity} title="Live activity needs a cluster">
+          This source does not change. Choose a period to see its past changes.
+        </Empty>
+      </div>
+    </>
   );
 }
 
@@ -58,7 +67,7 @@ function LiveActivity(): VNode {
   return (
     <>
       <div class="toolbar">
-        <SearchBox label="Filter by key" value={filter} onChange={(text) => navigate({ filter: text })} />
+        <ActivityControls />
         <Button icon={paused ? Play : Pause} disabled={!shown} onClick={() => setPaused(paused ? undefined : live)}>
           {paused ? "Resume" : "Pause"}
         </Button>

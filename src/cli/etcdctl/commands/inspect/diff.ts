@@ -23,7 +23,7 @@ export async function runDiff(invocation: Invocation): Promise<void> {
   if (revision === undefined && !["from", "at", "to"].some((name) => flags.changed(name)))
     throw badArgs("diff needs an older state to compare with: give --rev, --at or --from");
   await Inspection.run(invocation, async (inspection) => {
-    const before = { source: await inspection.source({ revision, usesBackup: true }), revision };
+    const before = { source: await inspection.source({ revision, usesBackup: true, outlivesCluster: true }), revision };
     const after = await newerSide(inspection, flags);
     const scope = await scopeOf(flags, selection, [before, after]);
     await warnOfUnmatched(inspection, selection, scope, [before, after]);
@@ -62,6 +62,7 @@ async function newerSide(inspection: Inspection, flags: FlagSet): Promise<DiffSi
       timeFlag: "to-at",
       revision,
       usesBackup: true,
+      outlivesCluster: true,
     }),
     revision,
   };

@@ -44,6 +44,7 @@ export function selectionOf(invocation: Invocation, isPrefix: boolean = invocati
   const { command, flags, args } = invocation;
   const given = OBJECT_FLAGS.filter(({ name, kind }) => (kind === "bool" ? flags.bool(name) : flags.changed(name)));
   if (given.length === 0) {
+    if (args.length === 0 && !isPrefix && flags.lookup("since")?.changed) return { prefix: rawBytes("") };
     if (args.length === 0)
       throw badArgs(
         `${command.path} needs one argument as ${isPrefix ? "prefix" : "key"}, or --namespace, --kind, --name or --selector`,

@@ -65,22 +65,29 @@ const GROUP_FLAGS: readonly FlagSpec[] = [
 ];
 
 const HISTORY: CommandSpec = {
-  use: "history [options] (<key> | --prefix <prefix> | --namespace <name> | --kind <kind>)",
+  use: "history [options] (<key> | --prefix <prefix> | --namespace <name> | --kind <kind> | --since <time>)",
   args: { max: 1 },
-  short: "Shows the versions and deletions of keys or Kubernetes objects as diffs",
+  short: "Shows the versions and deletions of keys or Kubernetes objects as diffs, or lists what changed since a time",
   example:
-    "etcdctl history /config/app\netcdctl history --namespace shop --kind deploy --name web --from s3://backups/etcd",
+    "etcdctl history --since 10m\netcdctl history /config/app\netcdctl history --namespace shop --kind deploy --name web --from s3://backups/etcd",
   flags: [
     PREFIX,
     ...SELECTION_FLAGS,
-    count("limit", 100, "Show only the newest so many versions; 0 shows all"),
+    {
+      ...text("since", "List one line for each change since this time: 10m, or a moment as for --at"),
+      refusesSecondValue: true,
+    },
+    count("limit", 100, "Show only the newest so many versions; 0 shows all, as --since does by default"),
     int64("rev", "End at this revision"),
     text("backup-url", "The cluster's continuous backup, which tells the time of each version"),
     ...DIFF_FLAGS,
     ...SOURCE_FLAGS,
   ],
   formats: () => ["simple", "json"],
-  run: async (invocation) => (await import("./history.ts")).runHistory(invocation),
+  run: async (invocation) =>
+    invocation.flags.changed("since")
+      ? (await import("./history-since.ts")).runHistorySince(invocation)
+      : (await import("./history.ts")).runHistory(invocation),
 };
 
 const DIFF: CommandSpec = {

@@ -9,6 +9,7 @@ import { BackedSource } from "../../../../apps/inspect/source/backed-source.ts";
 import { ClusterSource } from "../../../../apps/inspect/source/cluster-source.ts";
 import { historyLimit, OLDER_SOURCE_HINT } from "../../../../apps/inspect/source/history-limit.ts";
 import type { OpenOptions } from "../../../../apps/inspect/source/open-source.ts";
+import { outageOf } from "../../../../apps/inspect/source/outage.ts";
 import { pinnedSource } from "../../../../apps/inspect/source/pinned-source.ts";
 import type { HistoryLimit, Source } from "../../../../apps/inspect/source/source.ts";
 import { SILENT_LOGGER } from "../../../../base/io/logger.ts";
@@ -16,7 +17,8 @@ import { terminalText } from "../../../../base/text/terminal-text.ts";
 import { EtcdError } from "../../../../client/errors.ts";
 import { EtcdClient } from "../../../../client/etcd-client.ts";
 import type { ToolEnvironment } from "../../../../etcd/disk/tool-environment.ts";
-import { momentText, parseMoment } from "../../../../recovery/backup/moment.ts";
+import type { Point } from "../../../../recovery/backup/archive/object-names.ts";
+import { momentText, parseMoment, pointText } from "../../../../recovery/backup/moment.ts";
 import { historyOf } from "../../../backup/archive-flags.ts";
 import { withHistoryCommands } from "../../../backup/history-commands.ts";
 import type { Invocation } from "../../../cobra/command.ts";
@@ -38,12 +40,21 @@ export interface SourceChoice extends Pick<OpenOptions, "revision" | "appliesCom
   readonly serializable?: boolean | undefined;
   /** If true, the cluster's compacted history is read from its backup. Otherwise errors only name the backup. */
   readonly usesBackup?: boolean | undefined;
+  /**
+   * If true, the command makes do with what is left after an outage, and says so: one member's data, `--backup-url`
+   * alone, or the backup's end for a later time. A command that writes must not set it.
+   */
+  readonly outlivesCluster?: boolean | undefined;
+  /** Replaces the warning that the backup ends before the given time. */
+  readonly onEarlierEnd?: OpenOptions["onEarlierEnd"];
 }
 
 const HINTS: Partial<Record<EtcdError["kind"], string>> = {
   Compacted: OLDER_SOURCE_HINT,
   CallTimeout: "check --endpoints, or raise --command-timeout. --from reads a snapshot or a backup without a cluster.",
 };
+
+const DOWN_HINT = "If the cluster is down, give its backup with --backup-url, or a stopped data directory with --from.";
 
 export class Inspection {
   readonly #invocation: Invocation;
@@ -54,6 +65,7 @@ export class Inspection {
   /** The sources that {@link source} has returned. */
   readonly #sources = new Set<Source>();
   #clientOptions: FlagClientOptions | undefined;
+  #isDown: Promise<boolean> | undefined;
 
   private constructor(invocation: Invocation) {
     this.#invocation = invocation;
@@ -145,11 +157,14 @@ export class Inspection {
   }
 
   async #open(choice: SourceChoice): Promise<Source> {
-    const { locationFlag = "from", timeFlag = "at" } = choice;
+    const { timeFlag = "at", outlivesCluster } = choice;
+    let { locationFlag = "from" } = choice;
     const { flags } = this.#invocation;
     const timeMs = flags.changed(timeFlag) ? parseMoment(flags.text(timeFlag), clock.wallNow()) : undefined;
     if (timeMs !== undefined && choice.revision !== undefined)
       throw badArgs(`give --${timeFlag} or a revision, not both`);
+    if (outlivesCluster && !flags.changed(locationFlag) && (await (this.#isDown ??= this.#checkCluster())))
+      locationFlag = "backup-url";
     if (!flags.changed(locationFlag)) {
       if (timeMs === undefined) return choice.usesBackup ? this.backed(choice) : this.cluster(choice);
       const backed = await this.backed(choice);
@@ -158,10 +173,14 @@ export class Inspection {
     if (flags.text(locationFlag) === "") throw badArgs(`--${locationFlag} is empty`);
     const { openSource } = await import("../../../../apps/inspect/source/open-source.ts");
     const url = flags.text(locationFlag);
+    const warnOfEnd = (end: Point): void => this.warn(`the backup ends at ${pointText(end)}, so nothing later is read`);
+    const acceptsEnd = outlivesCluster && (timeMs ?? 0) <= clock.wallNow();
     const options = {
       ...choice,
+      onEarlierEnd: acceptsEnd ? (choice.onEarlierEnd ?? warnOfEnd) : undefined,
+      // Without the cluster, its newest state is the backup's end.
+      timeMs: timeMs ?? (locationFlag === "backup-url" && choice.revision === undefined ? clock.wallNow() : undefined),
       ...this.#readOptions(),
-      timeMs,
       walDir: locationFlag === "from" ? flags.text("wal-dir") : undefined,
       salvage: await salvageOptions(flags, locationFlag),
       history: historyOf(flags),
@@ -172,6 +191,23 @@ export class Inspection {
     );
     this.#opened.push(source);
     return source;
+  }
+
+  /** Returns true if the backup must replace the cluster. Without a quorum, one member is read from now on. */
+  async #checkCluster(): Promise<boolean> {
+    const cluster = await this.cluster();
+    const member = new ClusterSource(cluster.client, { ...this.#clientOptions, serializable: true });
+    const outage = await outageOf(cluster, member);
+    if (outage === undefined) return false;
+    if (outage.hasMember) {
+      this.warn("the cluster has no quorum, so one member is read, which may lack the newest changes");
+      this.#cluster = member;
+      return false;
+    }
+    if (!this.#invocation.flags.changed("backup-url"))
+      throw await exitFor(outage.error, this.#clientOptions, DOWN_HINT);
+    this.warn(`the cluster does not respond, so only its backup is read: ${outage.error.message}`);
+    return true;
   }
 
   #readOptions(): Pick<OpenOptions, "identityFiles" | "onProgress" | "onReplay" | "onWarning"> {
@@ -206,9 +242,13 @@ async function salvageOptions(flags: Invocation["flags"], locationFlag: string):
   return { entryCheck, reportPath: isSecond ? `${path}.${locationFlag}` : path };
 }
 
-async function exitFor(error: unknown, options: FlagClientOptions | undefined): Promise<unknown> {
+async function exitFor(error: unknown, options: FlagClientOptions | undefined, more?: string): Promise<unknown> {
   if (!(error instanceof EtcdError)) return toolExit(error, SILENT_LOGGER);
   const cause = error.cause instanceof EtcdError ? `: ${error.cause.message}` : "";
   const hint = (options && (await unreachableHint(error, options))) ?? HINTS[error.kind];
-  return new CommandExit(ExitCode.Error, terminalText(error.message + cause), hint);
+  return new CommandExit(
+    ExitCode.Error,
+    terminalText(error.message + cause),
+    [hint, more].filter(Boolean).join(" ") || undefined,
+  );
 }
