@@ -2,7 +2,7 @@
  * Reads what an object's metadata records about its writers. A list of changes needs this of every version, so the
  * rest of a protobuf object is skipped, and not decoded.
  */
-import { utf8Text } from "../../base/bytes.ts";
+import { latin1Between, utf8Text } from "../../base/bytes.ts";
 import { inflateBounded } from "../../base/io/node/inflate.ts";
 import { isFrame, unframe } from "../../base/kubernetes-frame.ts";
 import { ProtoError } from "../../base/proto/proto-error.ts";
@@ -77,9 +77,10 @@ function managedFields(reader: Reader): ManagedFields {
   while (reader.at < reader.end) {
     const tag = reader.tag();
     if (tag === bytesTag(1)) entry.manager = utf8Text(reader.bytesView());
-    else if (tag === bytesTag(2) || tag === bytesTag(3) || tag === bytesTag(8))
-      entry.use += `${utf8Text(reader.bytesView())} `;
-    else if (tag === bytesTag(4)) {
+    else if (tag === bytesTag(2) || tag === bytesTag(3) || tag === bytesTag(8)) {
+      const { at, end } = nested(reader);
+      entry.use += `${latin1Between(reader.bytes, at, end)} `;
+    } else if (tag === bytesTag(4)) {
       const time = nested(reader);
       if (time.at < time.end && time.tag() === 8) entry.timeMs = validTime(time.int64() * 1000);
     } else if (tag === bytesTag(7)) {

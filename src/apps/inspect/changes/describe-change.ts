@@ -54,7 +54,7 @@ const SERVER_LEASES: readonly string[] = ["masterleases", "peerserverleases"];
 
 export class ChangeDescriber {
   readonly #options: DescriberOptions;
-  readonly #remembered = new Map<string, Facts>();
+  readonly #remembered = new Map<string, { readonly object: ObjectKey | undefined; facts: Facts }>();
   #stampAt = 0;
   #objectTimeMs: number | undefined = undefined;
 
@@ -66,7 +66,8 @@ export class ChangeDescriber {
   describe(entry: Entry, previous: Previous): ListedChange | Routine {
     const { version, modRevision: revision } = entry;
     const key = rawText(entry.key);
-    const object = parseObjectKey(key, this.#options.roots);
+    const last = this.#remembered.get(key);
+    const object = last?.object ?? parseObjectKey(key, this.#options.roots);
     const routine = object === undefined || this.#options.isNamed(object) ? "" : object.resource;
     if (routine === "events") return "events";
     if (version > 1 && SERVER_LEASES.includes(routine)) return "renewals";
@@ -74,10 +75,11 @@ export class ChangeDescriber {
     if (version === 0)
       return { revision, type: "deleted", key, object, hasManager: false, isUnreadable: false, ...time };
     const isLease = routine === "leases";
-    const old = version === 1 ? undefined : (this.#recall(key, entry) ?? factsOf(previous(), isLease));
+    const isNext = last?.facts.version === version - 1 && last.facts.createRevision === entry.createRevision;
+    const old = version === 1 ? undefined : isNext ? last.facts : factsOf(previous(), isLease);
     const facts = factsOf(entry, isLease)!;
-    if (this.#remembered.size >= REMEMBERED_KEYS_MAX) this.#remembered.clear();
-    this.#remembered.set(key, facts);
+    if (last !== undefined) last.facts = facts;
+    else if (this.#remembered.set(key, { object, facts }).size > REMEMBERED_KEYS_MAX) this.#remembered.clear();
     if (facts.leaseTerms !== undefined && facts.leaseTerms === old?.leaseTerms) return "renewals";
     const [before, after] = [old?.record, facts.record].map((each) => (each === "unreadable" ? undefined : each));
     const type =
@@ -95,11 +97,6 @@ export class ChangeDescriber {
     this.#objectTimeMs = attribution.objectTimeMs ?? this.#objectTimeMs;
     const isUnreadable = facts.record === "unreadable";
     return { revision, type, key, object, hasManager, isUnreadable, ...time, ...attribution };
-  }
-
-  #recall(key: string, { version, createRevision }: Entry): Facts | undefined {
-    const facts = this.#remembered.get(key);
-    return facts?.version === version - 1 && facts.createRevision === createRevision ? facts : undefined;
   }
 
   #timeOf(revision: number): ChangeTime {

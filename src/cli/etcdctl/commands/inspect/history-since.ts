@@ -69,6 +69,15 @@ async function hasObject(source: Source, scope: Scope): Promise<boolean> {
   return readable.isPartial;
 }
 
+let lastSecond = { startMs: 0, text: momentText(0).slice(0, -4) };
+
+/** As `momentText()`, which took a tenth of the listing's time (bench/history-since.ts). */
+function timeText(timeMs: number): string {
+  const startMs = timeMs - (timeMs % 1000);
+  if (startMs !== lastSecond.startMs) lastSecond = { startMs, text: momentText(startMs).slice(0, -4) };
+  return `${lastSecond.text}${String(timeMs % 1000).padStart(3, "0")}Z`;
+}
+
 function row(cells: readonly string[]): string {
   return `${cells.map((cell, i) => cell.padEnd(WIDTHS[i] ?? 0)).join(" ")}\n`;
 }
@@ -78,7 +87,7 @@ function changeLine(change: ListedChange): string {
   const name =
     object && [object.resource, object.namespace, object.name].filter((part) => part !== undefined).join("/");
   const time = shownTime(change);
-  const text = time === undefined ? "unknown" : time.sign + momentText(time.timeMs);
+  const text = time === undefined ? "unknown" : time.sign + timeText(time.timeMs);
   const timeCell = time?.sign === "~" ? text.replace(".000", "") : text;
   return row([timeCell, String(revision), type, terminalText(name ?? key), terminalText(managerText(change))]);
 }
@@ -86,7 +95,7 @@ function changeLine(change: ListedChange): string {
 function changeJson(change: ListedChange): string {
   const { object } = change;
   const time = (timeMs: number | undefined): string | undefined =>
-    timeMs === undefined ? undefined : momentText(timeMs);
+    timeMs === undefined ? undefined : timeText(timeMs);
   const fields = {
     type: change.type,
     revision: change.revision,
