@@ -24,6 +24,7 @@ import { isOutage } from "../inspect/source/outage.ts";
 import type { Source } from "../inspect/source/source.ts";
 import type { OwnAccess } from "./data/lock-out.ts";
 import { MomentCache } from "./data/moment-cache.ts";
+import { withoutRestarts } from "./dev-advice.ts";
 import { Monitor, type MonitorOptions } from "./live/monitor.ts";
 import { Refusal } from "./problem.ts";
 import type { Backups, Health, MemberProcess, Moment, Overview, ResultOf, Session } from "./protocol.ts";
@@ -86,6 +87,7 @@ export class Backend {
       isFollower,
       user: this.ownUser().name,
       isDemo,
+      isDev: this.#options.members !== undefined,
     };
   }
 
@@ -154,7 +156,12 @@ export class Backend {
       this.#hasLogin = true;
       client.maintenance.status().catch(() => (this.#hasLogin = false));
     }
-    return { ...(await monitor.status()), processes: this.#options.members?.processes() };
+    const status = await monitor.status();
+    return { ...status, health: this.#advised(status.health), processes: this.#options.members?.processes() };
+  }
+
+  #advised(health: Health): Health {
+    return this.#options.members === undefined ? health : withoutRestarts(health);
   }
 
   /** Returns the breakdown of a member's database file. Undefined for an offline source. */
@@ -167,8 +174,8 @@ export class Backend {
     return Object.fromEntries(await archivedTimes(this.#live().client, this.#backup().url, revisions));
   }
 
-  fullCheck(): Promise<Health> {
-    return this.#live().monitor.fullCheck();
+  async fullCheck(): Promise<Health> {
+    return this.#advised(await this.#live().monitor.fullCheck());
   }
 
   async backups(): Promise<Backups> {
@@ -215,8 +222,10 @@ export class Backend {
   }
 
   #requireWrites(): void {
-    if (!this.#options.allowWrites)
-      throw new Refusal("forbidden", "the console is read-only; start it with --allow-writes");
+    const { allowWrites, members } = this.#options;
+    if (allowWrites) return;
+    const advice = members ? "etcd dev runs without --allow-writes" : "start it with --allow-writes";
+    throw new Refusal("forbidden", `the console is read-only; ${advice}`);
   }
 
   #live(): Connection {

@@ -181,6 +181,8 @@ export interface Session {
   /** The etcd user that the console logs in as. */
   user: string | undefined;
   isDemo: boolean;
+  /** True under `etcd dev`, whose data is deleted when the console exits. */
+  isDev: boolean;
 }
 
 /** The parts of doctor's report that the page shows. */
@@ -290,6 +292,8 @@ export interface Overview {
   samples: readonly Sample[];
   /** The observed cluster events, newest first. */
   events: readonly ClusterEvent[];
+  /** How long ago the survey began. A slow survey may report what members said at its start. */
+  ageMs: number;
   /** The member processes. Defined only under `etcd dev`. */
   processes: readonly MemberProcess[] | undefined;
 }

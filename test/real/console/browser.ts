@@ -6,8 +6,8 @@ import { type Browser, chromium, type Locator, type Page, type Request } from "p
 import { findProgram } from "../programs.ts";
 
 export const CHROMIUM = "chromium-headless-shell";
-/** The smallest supported window. */
-const NARROW_WIDTH = 700;
+/** The smallest width of the layout for narrow windows, and that of a phone. */
+const NARROW_WIDTHS = [700, 375];
 const SCREENSHOTS = process.env["ETCD_TS_SCREENSHOTS"];
 
 export function launchBrowser(): Promise<Browser> {
@@ -138,9 +138,12 @@ export class ConsolePage {
     }
     await this.#requireFit(name);
     const usual = page.viewportSize()!;
-    await page.setViewportSize({ ...usual, width: NARROW_WIDTH });
-    await this.#requireFit(`${name} at ${NARROW_WIDTH} px`);
-    if (SCREENSHOTS) await page.screenshot({ path: join(SCREENSHOTS, `${name}-700.png`), caret: "initial" });
+    for (const width of NARROW_WIDTHS) {
+      await page.setViewportSize({ ...usual, width });
+      await this.#requireFit(`${name} at ${width} px`);
+      if (SCREENSHOTS)
+        await page.screenshot({ path: join(SCREENSHOTS, `${name}-${width}.png`), caret: "initial", fullPage: true });
+    }
     await page.setViewportSize(usual);
   }
 
@@ -148,8 +151,8 @@ export class ConsolePage {
   async #requireFit(name: string): Promise<void> {
     await this.page.evaluate("new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)))");
     const wide: string[] = await this.page.evaluate(`
-      [...document.querySelectorAll("html, .card, dialog[open]")]
-        .filter((each) => each.scrollWidth > each.clientWidth + 1)
+      [...document.querySelectorAll("html, nav, .card, dialog[open]")]
+        .filter((each) => each.scrollWidth > each.clientWidth + 1 || each.getBoundingClientRect().right > innerWidth + 1)
         .map((each) => each.tagName + " " + (each.ariaLabel ?? each.className))`);
     if (wide.length > 0) this.#faults.push(`${name}: too wide: ${wide.join(", ")}`);
   }

@@ -130,4 +130,43 @@ export async function readOnlyDev({ open }: Scenario): Promise<void> {
     message: /--allow-writes/,
   });
   assert.equal((await callConsole(running.url, "overview", {})).processes![0]!.state, "running");
+
+  await using client = new EtcdClient({ endpoints: running.printed("Endpoints"), timeoutMs: 60_000 });
+  await marksStaleOverview(ui);
+  await keepsScrolledListStill(ui, client);
+  await client.delete("/still/0");
+  await ui.go("keys?show=deleted&search=/still/0");
+  await ui.page.getByRole("option").click();
+  await ui.button("Undelete").click();
+  await ui.sees("leave etcd dev running and open a second console", "Undelete");
+  await ui.audit("undelete-dev-preview");
+}
+
+/** Holds back the overview's responses, as a survey without a quorum does. */
+async function marksStaleOverview(ui: ConsolePage): Promise<void> {
+  await ui.sees("1 of 1 voter serving");
+  const released = Promise.withResolvers<void>();
+  await ui.page.route(/\/overview\b/, (route) => released.promise.then(() => route.continue()));
+  await ui.sees(/Out of date.*Last checked .* ago/, "Status");
+  await ui.sees(/As of .* ago/, "Members");
+  assert.doesNotMatch((await ui.page.locator("body").textContent())!, /Healthy|voter serving/);
+  await ui.audit("overview-stale");
+  released.resolve();
+  await ui.sees("1 of 1 voter serving");
+  await ui.page.unrouteAll({ behavior: "ignoreErrors" });
+}
+
+async function keepsScrolledListStill(ui: ConsolePage, client: EtcdClient): Promise<void> {
+  await ui.go("activity");
+  await Promise.all(Array.from({ length: 80 }, (_, i) => client.put(`/still/${i}`, "")));
+  await client.put("/still/last", "");
+  await ui.sees("/still/last", "Changes");
+  await ui.labelled("Changes").press("End");
+  await ui.button("Show newest").waitFor();
+  const rows = await ui.labelled("Changes").textContent();
+  await Promise.all(Array.from({ length: 20 }, () => client.put("/still/newer", "")));
+  await ui.sees("/still/newer", "Hottest keys");
+  assert.equal(await ui.labelled("Changes").textContent(), rows);
+  await ui.button("Show newest").click();
+  await ui.sees("/still/newer", "Changes");
 }

@@ -25,9 +25,9 @@ export function lockOutWarning({ action, user, role }: ParamsOf<"changeAccess">,
     return isRoot ? undefined : `${who}, who lacks the role root and could not undo this.`;
   }
   const isOwn = user !== undefined && user === own.name;
-  if (isOwn && action === "deleteUser") return `${who}. You will have to restart it as another user.`;
+  if (isOwn && action === "deleteUser") return `${who}. You will have to run etcdctl console as another user.`;
   if (isOwn && action === "changePassword" && own.usesPassword)
-    return `${who}. You will have to restart it with the new password.`;
+    return `${who}. You will have to run etcdctl console with the new password.`;
   if (isRoot && role === "root" && (action === "deleteRole" || (isOwn && action === "revokeRole")))
     return `${who}, who could not undo this without the role root.`;
   return undefined;

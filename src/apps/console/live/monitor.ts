@@ -13,7 +13,7 @@ import type { Health, Overview, Sample } from "../protocol.ts";
 import { EventLog } from "./event-log.ts";
 import { samplesOf } from "./samples.ts";
 
-type Status = Omit<Overview, "processes">;
+type Status = Omit<Overview, "processes" | "ageMs"> & { readonly startMs: number };
 
 export interface MonitorOptions {
   readonly cluster: SurveyorOptions;
@@ -48,9 +48,10 @@ export class Monitor {
     return this.#isStandby;
   }
 
-  status(): Promise<Status> {
+  async status(): Promise<Omit<Overview, "processes">> {
     this.#current ??= this.#poll().finally(() => setTimeout(() => (this.#current = undefined), REUSE_MS).unref());
-    return this.#current;
+    const { startMs, ...status } = await this.#current;
+    return { ...status, ageMs: Math.max(0, Date.now() - startMs) };
   }
 
   /** Runs all of doctor's checks, including those that are too expensive for polling. */
@@ -74,7 +75,7 @@ export class Monitor {
     const earlier = this.#last?.status.samples.filter(({ timeMs }) => timeMs < added[0]!.timeMs) ?? [];
     const samples = [...earlier, ...added].filter(isRecent);
     const events = this.#events.add(survey, health.leaderId);
-    this.#last = { survey, status: { health, availability: availabilityOf(survey), samples, events } };
+    this.#last = { survey, status: { health, availability: availabilityOf(survey), samples, events, startMs } };
     return this.#last.status;
   }
 }

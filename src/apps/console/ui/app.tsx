@@ -25,6 +25,7 @@ import { Loaded } from "./components/states.tsx";
 import { Toast } from "./components/toast.tsx";
 import { KeysView } from "./keys/keys-view.tsx";
 import { OverviewView, SOURCE_NAMES, verdictOf } from "./overview/overview-view.tsx";
+import { useStaleAge } from "./overview/staleness.ts";
 import { SpaceView } from "./space/space-view.tsx";
 import { refresh, SessionContext, useRead, useSession } from "./state/calls.ts";
 import { hasUnsavedChanges, href, route } from "./state/route.ts";
@@ -62,9 +63,10 @@ function Frame({ problem }: { problem: Problem | undefined }): VNode {
   const { view } = useStore(route);
   const { name, title, View } = VIEWS.find((each) => each.name === view) ?? VIEWS[0];
   const overview = useRead("overview", session.kind === "cluster" ? {} : undefined, { pollMs: POLL_MS });
+  const staleAge = useStaleAge(overview.data);
   const verdict = problem
     ? ({ tone: "bad", text: "Disconnected" } as const)
-    : overview.data && verdictOf(overview.data);
+    : overview.data && verdictOf(overview.data, staleAge);
   const isDark = useStore(theme) === "dark";
   useEffect(() => {
     document.title = `${title} · etcd console`;
@@ -102,7 +104,7 @@ function Frame({ problem }: { problem: Problem | undefined }): VNode {
             {terminalText(warning)}
           </Notice>
         ))}
-        <View overview={overview} />
+        <View overview={overview} staleAge={staleAge} />
         <Toast />
       </main>
     </div>

@@ -8,6 +8,7 @@ import { type ActivityBatch, CHANGES_MAX, type Change, type ChangeGap, type Rate
 import { Button, Dialog } from "../components/controls.tsx";
 import { Badge, Card, ChangeBadge, KeyLink, Meter, Name, PartialNote } from "../components/layout.tsx";
 import { Empty, Pending } from "../components/states.tsx";
+import { useStill } from "../components/use-still.ts";
 import { Diff } from "../components/value-view.tsx";
 import { VirtualList } from "../components/virtual-list.tsx";
 import { bytesText, dateTimeText, numberText, timeText } from "../format.ts";
@@ -74,7 +75,11 @@ function LiveActivity(): VNode {
       </div>
       <div class="activity fill">
         <Card title="Live changes" note={paused ? "Paused" : rate}>
-          {shown ? <Changes changes={listedChanges(shown.changes, filter).reverse()} /> : <Pending load={load} />}
+          {shown ? (
+            <Changes key={filter} changes={listedChanges(shown.changes, filter).reverse()} />
+          ) : (
+            <Pending load={load} />
+          )}
           <PartialNote of={shown} />
         </Card>
         <Rates title="Hottest keys" rates={hottestKeys} parameter="key" />
@@ -94,7 +99,7 @@ function Changes({ changes }: { changes: readonly (Change | ChangeGap)[] }): VNo
     );
   return (
     <>
-      <VirtualList label="Changes" items={changes} onOpen={(entry) => "key" in entry && open(entry)}>
+      <VirtualList label="Changes" isLive items={changes} onOpen={(entry) => "key" in entry && open(entry)}>
         {(entry) => ("gap" in entry ? gapRow(entry) : changeRow(entry))}
       </VirtualList>
       {opened && (
@@ -135,17 +140,18 @@ function gapRow({ gap }: ChangeGap): VNode {
 
 function Rates({
   title,
-  rates,
+  rates: live,
   parameter,
 }: {
   title: string;
   rates: readonly Rate[] | undefined;
   parameter: "key" | "prefix";
 }): VNode {
+  const { shown: rates, isHeld, onScroll } = useStill(live);
   return (
-    <Card title={title} note="writes per second">
+    <Card title={title} note={isHeld ? "Not updated while scrolled" : "writes per second"}>
       {rates?.length ? (
-        <ol class="rates">
+        <ol class="rates" onScroll={onScroll}>
           {rates.map(({ name, writesPerSecond }) => (
             <li key={name}>
               <a href={href("keys", { [parameter]: name })}>

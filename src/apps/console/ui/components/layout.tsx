@@ -136,7 +136,7 @@ export function Table<Row>({
         {rows.map((row, index) => (
           <tr key={rowKey(row)}>
             {shown.map(({ title, kind, cell }) => (
-              <td key={title} class={kind}>
+              <td key={title} class={kind} data-title={title}>
                 {cell(row, index)}
               </td>
             ))}

@@ -17,7 +17,7 @@ export const PROBLEMS: Readonly<Record<Problem["kind"], { icon: LucideIcon; titl
   denied: {
     icon: Lock,
     title: "Permission denied",
-    advice: "Start the console with a --user or --cert that has access.",
+    advice: "Run etcdctl console with a --user or --cert that has access.",
   },
   compacted: {
     icon: Archive,

@@ -9,6 +9,7 @@ import {
 } from "@tanstack/virtual-core";
 import type { ComponentChildren, RefObject, VNode } from "preact";
 import { useId, useLayoutEffect, useReducer, useRef, useState } from "preact/hooks";
+import { useStill } from "./use-still.ts";
 
 const ROW_PX = 30;
 const STEPS: Readonly<Record<string, number>> = {
@@ -23,6 +24,8 @@ const STEPS: Readonly<Record<string, number>> = {
 interface Props<Item> {
   label: string;
   items: readonly Item[];
+  /** True if new items arrive at the top. The list then keeps its items while it is scrolled. */
+  isLive?: boolean;
   /** The index of the selected item, which is scrolled into view when it changes. */
   selected?: number;
   /**
@@ -33,7 +36,10 @@ interface Props<Item> {
   children: (item: Item) => ComponentChildren;
 }
 
-export function VirtualList<Item>({ label, items, selected = -1, nodeOf, onOpen, children }: Props<Item>): VNode {
+export function VirtualList<Item>(props: Props<Item>): VNode {
+  const { label, isLive = false, selected = -1, nodeOf, onOpen, children } = props;
+  const still = useStill(props.items);
+  const items = isLive ? still.shown : props.items;
   const id = useId();
   const ref = useRef<HTMLDivElement>(null);
   const [cursor, setCursor] = useState(0);
@@ -96,9 +102,19 @@ export function VirtualList<Item>({ label, items, selected = -1, nodeOf, onOpen,
     onKeyDown,
   } as const;
   return (
-    <div ref={ref} class="list" {...attributes}>
-      <div style={{ height: `${virtualizer.getTotalSize()}px` }}>{rows}</div>
-    </div>
+    <>
+      <div ref={ref} class="list" {...attributes} {...(isLive && { onScroll: still.onScroll })}>
+        <div style={{ height: `${virtualizer.getTotalSize()}px` }}>{rows}</div>
+      </div>
+      {still.isHeld && (
+        <p class="footnote row">
+          <span class="grow">Not updated while scrolled</span>
+          <button type="button" class="button" onClick={() => moveTo(0)}>
+            Show newest
+          </button>
+        </p>
+      )}
+    </>
   );
 }
 

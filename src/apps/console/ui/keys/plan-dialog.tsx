@@ -2,6 +2,7 @@
  * The dialog of a revert, an import or a copy: its options, the plan (the writes that it would make) with the diff of
  * each key, and the confirmation.
  */
+
 import { Check } from "lucide-preact";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
@@ -15,6 +16,7 @@ import { Diff } from "../components/value-view.tsx";
 import { VirtualList } from "../components/virtual-list.tsx";
 import { counted, numberText } from "../format.ts";
 import { type Load, useRead, useSession, useWrite } from "../state/calls.ts";
+import { PreviewNotice } from "./preview-notice.tsx";
 
 const DONE = { Revert: "Reverted", Import: "Imported", Copy: "Copied", Rename: "Renamed" };
 const ACTIONS: Readonly<Record<PlanAction, { tone: Tone; text: string }>> = {
@@ -46,7 +48,7 @@ export function PlanDialog<Name extends PlanCall>({
   onClose,
   children,
 }: Parent<Props<Name>>): VNode {
-  const { allowWrites, isFollower } = useSession();
+  const { allowWrites } = useSession();
   const load: Load<Preview> = useRead(call, params, { delayMs: DEBOUNCE_MS });
   const { id = "", counts } = load.data ?? {};
   const count = counts ? counts.add + counts.change + counts.delete : 0;
@@ -64,12 +66,7 @@ export function PlanDialog<Name extends PlanCall>({
   return (
     <Dialog title={verb} isWide isDirty={isDirty} problem={apply.problem} action={confirm} onClose={onClose}>
       {children}
-      {!allowWrites && (
-        <Notice>
-          This is a preview. To write it, start the console {isFollower && "on this standby's source, "}with{" "}
-          <code>--allow-writes</code>.
-        </Notice>
-      )}
+      {!allowWrites && <PreviewNotice purpose="write it" />}
       {params && <Loaded load={load}>{(plan) => <Plan {...plan} />}</Loaded>}
     </Dialog>
   );

@@ -1,6 +1,7 @@
 /**
  * The undelete dialog: shows the same list of keys to restore as `etcdctl undelete`, with a button that restores them.
  */
+
 import { Archive, Undo2 } from "lucide-preact";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
@@ -17,6 +18,7 @@ import { counted, exactTimeText } from "../format.ts";
 import { useRead, useSession, useWrite } from "../state/calls.ts";
 import { isPast } from "../state/route.ts";
 import { LimitNotice } from "./deleted-keys.tsx";
+import { PreviewNotice } from "./preview-notice.tsx";
 
 interface Props {
   moment: Moment;
@@ -44,7 +46,7 @@ export function UndeleteButton(props: Props): VNode | null {
 }
 
 function UndeleteDialog({ moment, selection, onClose }: Props & { onClose: () => void }): VNode {
-  const { allowWrites, isFollower } = useSession();
+  const { allowWrites } = useSession();
   const { key = "" } = selection;
   const [scope, setScope] = useState<keyof Selection>(key === "" ? "prefix" : "key");
   const [texts, setTexts] = useState<Selection>({
@@ -93,12 +95,7 @@ function UndeleteDialog({ moment, selection, onClose }: Props & { onClose: () =>
           }}
         />
       </div>
-      {!allowWrites && (
-        <Notice>
-          This is a preview. To restore keys, start the console {isFollower && "on this standby's source, "}with{" "}
-          <code>--allow-writes</code>.
-        </Notice>
-      )}
+      {!allowWrites && <PreviewNotice purpose="restore keys" />}
       {reading && (
         <Notice actions={<Button onClick={() => setReading(undefined)}>Back</Button>}>
           You chose {selectionText(reading.selection)} at revision {reading.revision}.

@@ -54,14 +54,14 @@ export function memberRows({ health, processes = [] }: Overview): Row[] {
   return [...own, ...[...others, ...unlisted].sort((a, b) => a.name.localeCompare(b.name))];
 }
 
-export function Members(overview: Overview): VNode {
+export function Members({ staleAge, ...overview }: Overview & { staleAge: string | undefined }): VNode {
   const { health, processes } = overview;
   const rows = memberRows(overview);
   const control = useWrite("controlMember");
   const hasFinding = ({ member }: Row, wanted: string): boolean =>
     health.findings.some(({ code, memberId }) => code === wanted && memberId === member?.id);
   return (
-    <Card title="Members" note={health.clusterId && `Cluster ${health.clusterId}`}>
+    <Card title="Members" note={staleAge ? `As of ${staleAge}` : health.clusterId && `Cluster ${health.clusterId}`}>
       {rows.length === 0 ? (
         <Empty icon={Unplug} title="No member list">
           Doctor's findings below name the cause.

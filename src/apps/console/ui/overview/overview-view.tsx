@@ -29,31 +29,42 @@ const VERDICTS = {
   unreachable: { tone: "bad", text: "Unreachable" },
 } as const;
 
-export function verdictOf({ availability, health }: Overview): { tone: Tone; text: string } {
-  return VERDICTS[availability === "available" ? health.status : availability];
+/** An overview that is out of date never counts as healthy. Bad news stays until it is disproved. */
+export function verdictOf(
+  { availability, health }: Overview,
+  staleAge: string | undefined,
+): { tone: Tone; text: string } {
+  const verdict = VERDICTS[availability === "available" ? health.status : availability];
+  return staleAge !== undefined && verdict.tone !== "bad" ? { tone: "warn", text: "Out of date" } : verdict;
 }
 
-export function OverviewView({ overview }: { overview: Load<Overview> }): VNode {
+export function OverviewView({
+  overview,
+  staleAge,
+}: {
+  overview: Load<Overview>;
+  staleAge: string | undefined;
+}): VNode {
   if (useSession().kind !== "cluster") return <OfflineOverview />;
   return (
     <Loaded load={overview}>
       {(data) => (
-        <>
-          <Summary {...data} />
+        <div class={staleAge === undefined ? "stack" : "stack stale"}>
+          <Summary overview={data} staleAge={staleAge} />
           {data.health.members.map(({ id, follow }) => follow && <Following key={id} {...follow} />)}
-          <Members {...data} />
+          <Members {...data} staleAge={staleAge} />
           <Findings health={data.health} />
           <Charts {...data} />
           <Events {...data} />
-        </>
+        </div>
       )}
     </Loaded>
   );
 }
 
-function Summary(overview: Overview): VNode {
+function Summary({ overview, staleAge }: { overview: Overview; staleAge: string | undefined }): VNode {
   const { members, quorum, findings, leaderId } = overview.health;
-  const { tone, text } = verdictOf(overview);
+  const { tone, text } = verdictOf(overview, staleAge);
   const leader = members.find(({ id }) => id === leaderId);
   const standby = members.find(({ follow }) => follow !== undefined)?.follow;
   const sizeBytes = Math.max(0, ...members.map(({ state }) => state?.sizeBytes ?? 0));
@@ -61,7 +72,11 @@ function Summary(overview: Overview): VNode {
   return (
     <div class="stats">
       <Stat label="Status" value={text} tone={tone}>
-        {findings.length === 0 ? "No findings" : counted(findings.length, "finding")}
+        {staleAge
+          ? `Last checked ${staleAge}`
+          : findings.length === 0
+            ? "No findings"
+            : counted(findings.length, "finding")}
       </Stat>
       {standby === undefined ? (
         <>
@@ -81,7 +96,7 @@ function Summary(overview: Overview): VNode {
             tone={quorum && quorum.tolerance < 1 && quorum.voters > 1 ? "bad" : "plain"}
           >
             {quorum
-              ? `${quorum.available} of ${counted(quorum.voters, "voter")} serving`
+              ? `${quorum.available} of ${counted(quorum.voters, "voter")} ${staleAge ?? "serving"}`
               : members.some(({ role }) => role === "unreachable")
                 ? "Not visible from here"
                 : "No member list"}
