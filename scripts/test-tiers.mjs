@@ -28,6 +28,7 @@ export const LONG = [
   "test/recovery/listing.test.ts",
   "test/recovery/merging.test.ts",
   "test/recovery/salvage.test.ts",
+  "test/recovery/verify-evidence.test.ts",
   "test/cli/check-datascale.test.ts",
   "test/cli/etcdctl-requests.test.ts",
   "test/cli/etcdctl-snapshot-faults.test.ts",

@@ -46,7 +46,7 @@ export const RELATED_TO_ETCDUTL: Related = {
   flagHints: new Map([
     ...OUTPUT_HINTS,
     ...formerBackupHints("etcdutl"),
-    ["at", "only `backup restore` takes a moment. A snapshot file has one state."],
+    ["at", "only `backup restore` and `backup verify` take a moment. A snapshot file has one state."],
     ...["endpoints", "cluster", "cacert", "cert", "key", "user"].map(
       (name) => [name, `etcdutl works on files and needs no --${name}. For a running member use etcdctl.`] as const,
     ),

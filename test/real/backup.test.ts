@@ -173,6 +173,8 @@ test(
       await backup("restore", url, `--identity=${identity}`, `--output=${folder}/db`);
       const [live] = JSON.parse(etcdctl(leader.url, "endpoint", "hashkv", "-w=json"));
       assert.equal(JSON.parse(mustRun("etcdutl", "hashkv", `${folder}/db`, "-w=json")).hash, live.HashKV.hash);
+      const compared = await backup("verify", url, `--identity=${identity}`, `--endpoints=${leader.url}`);
+      assert.match(compared, new RegExp(`both have hash ${live.HashKV.hash} at revision 3`));
     } finally {
       await cluster.close();
     }
@@ -213,5 +215,12 @@ test(
     }
     await backup("verify", url, "--replay");
     assert.match(await backup("restore", url, `--data-dir=${folder}/data`), /revision 2\)/);
+
+    for (const key of ["a", "b"]) etcdctl(member.url, "put", key, "2");
+    const compare = ["verify", url, `--endpoints=${member.url}`];
+    etcdctl(member.url, "compaction", "1", "--physical");
+    assert.match(await backup(...compare), /at revision 4; writes after the last snapshot.*both have hash/s);
+    etcdctl(member.url, "compaction", "3", "--physical");
+    await assert.rejects(backup(...compare), /not compared with the cluster: it has compacted revision 2/);
   },
 );

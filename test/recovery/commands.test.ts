@@ -42,7 +42,7 @@ test("a member serves while its backup store fails, reports the failure, resumes
 
 test("the archive of format 1 restores keys, leases, users and roles, with a raised and compacted revision", async (t) => {
   const dataDir = scratchFolder(t);
-  assert.match((await etcdutl("backup", "verify", FIXTURE, "--replay")).stdout, /^OK/);
+  assert.match((await etcdutl("backup", "verify", FIXTURE, "--replay")).stdout, /^OK/m);
   const { stdout } = await etcdutl("backup", "restore", FIXTURE, `--data-dir=${dataDir}`);
   const revision = Number(/^Restored \S+Z \(revision 5\).*\nThe revision is now (\d+)/.exec(stdout)![1]);
   assert.ok(revision > 1e9);

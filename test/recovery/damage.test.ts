@@ -134,7 +134,7 @@ test("an encrypted archive distinguishes a missing key, a wrong key and damage",
   assert.match((await backup("verify", identity)).stderr, /key:2: not an age private key \(AGE-SECRET-KEY-1...\)\n$/);
   for (const encoding of ["utf8", "utf16le"] as const) {
     fs.writeFileSync(`${folder}/key`, `\ufeff# keys\r\n${wrong}\r\n\r\n${right} \r\n`, encoding);
-    assert.match((await backup("verify", "--replay", identity)).stdout, /^OK/);
+    assert.match((await backup("verify", "--replay", identity)).stdout, /^OK/m);
   }
   flip(base);
   await assertNamed(archive, `${basename(base)}: checksum mismatch`, [identity]);

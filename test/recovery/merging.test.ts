@@ -184,7 +184,7 @@ test("a reader of format 1 refuses a merged segment, and finds no hole before it
 
 test("the fixture with merged segments verifies, and restores a revision inside one", async (t) => {
   const url = pathToFileURL(`${repository}/test/golden/backup-merged`).href;
-  assert.match((await etcdutl("backup", "verify", url, "--replay")).stdout, /^OK/);
+  assert.match((await etcdutl("backup", "verify", url, "--replay")).stdout, /^OK/m);
   const { stdout } = await etcdutl("backup", "restore", url, "--to-revision=7", `--output=${scratchFolder(t)}/db`);
   assert.match(stdout, /revision 7\)/);
 });

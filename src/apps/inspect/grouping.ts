@@ -24,6 +24,7 @@ export interface GroupOptions {
 /** Maps a key to the name of its group. */
 export type Grouping = (key: Uint8Array) => string;
 
+export const NOT_KUBERNETES = "(not Kubernetes)";
 const SLASH = 0x2f;
 
 export async function groupingOf(source: Source, options: GroupOptions & ScanOptions): Promise<Grouping> {
@@ -32,7 +33,7 @@ export async function groupingOf(source: Source, options: GroupOptions & ScanOpt
   const roots = options.roots ?? (await kubernetesRoots(source, options));
   return (key) => {
     const parsed = parseObjectKey(rawText(key), roots);
-    if (parsed === undefined) return "(not Kubernetes)";
+    if (parsed === undefined) return NOT_KUBERNETES;
     const { resource, namespace = "(cluster)" } = parsed;
     return by === "resource" ? resource : by === "namespace" ? namespace : `${resource}/${namespace}`;
   };

@@ -6,6 +6,7 @@ import type { FlagSpec } from "../cobra/flag-set.ts";
 import { MEMBER_FLAGS, USUAL_BACKUP_FLAGS } from "../etcdutl/member-flags.ts";
 import { RESTORE_FLAGS } from "../etcdutl/snapshot-commands.ts";
 import { ARCHIVE_FLAGS, MOMENT_FORMS } from "./archive-flags.ts";
+import { VERIFY_FLAGS } from "./verify-flags.ts";
 
 const URL_HELP = `URL is a directory, file:///directory or s3://bucket/prefix. An S3 URL takes the options endpoint, region,
 path-style, ca-file, instance-metadata, sse and sse-kms-key-id, as in
@@ -39,17 +40,12 @@ export function etcdutlBackup(commandContext: CommandContext): Extension {
     use: "verify <URL>",
     short: "Checks every object of a backup; fails if any part of it cannot be restored",
     long: `Reads every object of a backup and checks its checksum. With --identity it also decrypts them. Changes nothing.
-Exits with status 1 if any part cannot be restored.`,
-    example: `  etcdutl backup verify /var/backups/etcd
-  etcdutl backup verify s3://bucket/etcd --identity backup.key --replay`,
-    flags: [
-      {
-        name: "replay",
-        kind: "bool",
-        default: "false",
-        usage: "Also replay the whole log in $TMPDIR and compare the results",
-      },
-    ],
+With --replay, --at or --endpoints it restores a state in $TMPDIR, and reports its time, revision, hash and keys.
+With --endpoints it connects as etcdctl does, also with its ETCDCTL_ variables.
+Exits with status 1 if any part cannot be restored, or if a requested check fails or cannot be made.`,
+    example: `  etcdutl backup verify /var/backups/etcd --max-age 10m
+  etcdutl backup verify s3://bucket/etcd --identity backup.key --replay --endpoints 127.0.0.1:2379`,
+    flags: VERIFY_FLAGS,
     run: async (invocation) => (await import("./verify.ts")).verify(commandContext, invocation),
   };
   const restore: CommandSpec = {

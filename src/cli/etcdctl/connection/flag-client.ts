@@ -9,6 +9,7 @@ import { EtcdClient, type EtcdClientOptions } from "../../../client/etcd-client.
 import { withPortProbe, withProxy } from "../../../wire/client/failure-evidence.ts";
 import { clientIntervalMs } from "../../../wire/http2/keepalive.ts";
 import type { Invocation } from "../../cobra/command.ts";
+import type { FlagSet } from "../../cobra/flag-set.ts";
 import { CommandExit, ExitCode } from "../../cobra/program.ts";
 import { connectionHint } from "./failure-hint.ts";
 import { badArgs, clientSettings } from "./session.ts";
@@ -22,8 +23,8 @@ export interface FlagClientOptions extends EtcdClientOptions {
  * Builds the client options from the flags. `--command-timeout` limits each call. Call this only once per command,
  * because it may prompt for a password and it copies the environment into the global flags. Throws {@link CommandExit}.
  */
-export async function clientOptions(invocation: Invocation): Promise<FlagClientOptions> {
-  const config = (await clientSettings(invocation)).config();
+export async function clientOptions(invocation: Invocation, globalFlags?: FlagSet): Promise<FlagClientOptions> {
+  const config = (await clientSettings(invocation, globalFlags)).config();
   const { endpoints, tls, username, password, token, proxyFor } = config;
   if (endpoints.length === 0) throw badArgs("--endpoints is empty");
   try {

@@ -9,6 +9,7 @@ import { bareEndpoint, splitUrlList } from "../../../base/text/url-list.ts";
 import { withPortProbe, withProxy } from "../../../wire/client/failure-evidence.ts";
 import { proxyFromEnvironment } from "../../../wire/client/proxy-from-environment.ts";
 import type { Invocation } from "../../cobra/command.ts";
+import type { FlagSet } from "../../cobra/flag-set.ts";
 import { CommandExit, ExitCode } from "../../cobra/program.ts";
 import { environmentVariable } from "../../exact-process.ts";
 import { environmentName } from "../../flags/flag-definition.ts";
@@ -70,18 +71,21 @@ export interface ClientSettings {
   config(endpoints?: readonly string[]): ConnectionConfig;
 }
 
-/** Reads flags and environment variables, and prompts for a password if needed. */
-export async function clientSettings(invocation: Invocation): Promise<ClientSettings> {
+/** Reads flags and the variables of `globalFlags`, and prompts for a password if needed. */
+export async function clientSettings(
+  invocation: Invocation,
+  globalFlags: FlagSet = invocation.command.inheritedFlags(),
+): Promise<ClientSettings> {
   const { flags } = invocation;
   const namesUser = flags.text("user") !== "";
-  applyEnvironment(invocation);
+  applyEnvironment(invocation, globalFlags);
   // DIVERGES: etcdctl drops the user, and acts as the token's (ADR 0071). A token does override ETCDCTL_USER.
   if (namesUser && flags.text("auth-jwt-token") !== "")
     throw badArgs("`--user` and `--auth-jwt-token` cannot be set at the same time, choose one");
   if (flags.text("discovery-srv-name") !== "" && flags.text("discovery-srv") === "" && !flags.changed("endpoints"))
     throw badArgs("--discovery-srv-name needs --discovery-srv");
   if (flags.bool("debug")) {
-    for (const flag of invocation.command.inheritedFlags().sorted())
+    for (const flag of globalFlags.sorted())
       writeError(`${environmentName("ETCDCTL", flag.spec.name)}=${shownValue(flag)}\n`);
   }
   const endpoints = await endpointsFromFlags(invocation);
@@ -201,9 +205,9 @@ export function badArgs(reason: string): CommandExit {
  * except that an invalid boolean means false: ETCDCTL_INSECURE_TRANSPORT=no must not send a password in the clear.
  * DIVERGES: invalid endpoints are refused, because the command and its password would go to the default endpoint.
  */
-function applyEnvironment(invocation: Invocation): void {
-  const { flags, command } = invocation;
-  for (const flag of command.inheritedFlags().sorted()) {
+function applyEnvironment(invocation: Invocation, globalFlags: FlagSet): void {
+  const { flags } = invocation;
+  for (const flag of globalFlags.sorted()) {
     const { name } = flag.spec;
     const variable = environmentName("ETCDCTL", name);
     const value = environmentVariable(variable);
@@ -219,15 +223,15 @@ function applyEnvironment(invocation: Invocation): void {
     if (refusal !== undefined && flag.spec.kind === "bool") flags.set(name, "false");
     if (refusal !== undefined) writeError(`Hint: ${variable} is invalid, so --${name} is ${shownValue(flag)}.\n`);
   }
-  warnOfUnknownVariables(invocation);
+  warnOfUnknownVariables(invocation, globalFlags);
 }
 
 /** Warns of each ETCDCTL_ variable that has no effect. Only the global flags have variables. */
-export function warnOfUnknownVariables({ command }: Invocation): void {
+export function warnOfUnknownVariables({ command }: Invocation, globalFlags: FlagSet = command.inheritedFlags()): void {
   const known = new Set([...WATCH_VARIABLES, ROOT_PASSWORD_FILE]);
   // Scripts still select the API, as older releases required. Only version 3 exists.
   if (["3", ""].includes(process.env.ETCDCTL_API ?? "")) known.add("ETCDCTL_API");
-  for (const { spec } of command.inheritedFlags().sorted()) known.add(environmentName("ETCDCTL", spec.name));
+  for (const { spec } of globalFlags.sorted()) known.add(environmentName("ETCDCTL", spec.name));
   for (const variable of Object.keys(process.env))
     if (variable.startsWith("ETCDCTL_") && !known.has(variable))
       logVariable("warn", variable, "unrecognized environment variable");

@@ -16,6 +16,8 @@ import type { RestorePlan } from "./restore-plan.ts";
 export interface SnapshotOptions extends ReplayOptions, ProgressOptions {
   /** Raises the revision by this much, and marks the new revision as compacted. */
   readonly revisionBump?: number | undefined;
+  /** If true, a key-value hash that differs from the recorded one is an error, not a warning. */
+  readonly refusesWrongHash?: boolean;
 }
 
 /** The state that the replay reached, before any revision bump. */
@@ -79,8 +81,9 @@ export async function buildDatabase(
         untilIndex: point.index,
         untilRevision,
         onProgress,
-        onWrongHash: ({ message }) => {
-          wrongHash ??= message;
+        onWrongHash: (problem) => {
+          if (options.refusesWrongHash === true) throw problem;
+          wrongHash ??= problem.message;
         },
       });
       database.clearSpaceAlarms();
