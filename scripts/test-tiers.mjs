@@ -72,6 +72,7 @@ export const LONG = [
   "test/apps/inspect/history-since.test.ts",
   "test/apps/inspect/limits.test.ts",
   "test/apps/inspect/selection-commands.test.ts",
+  "test/apps/inspect/top-clients.test.ts",
   "test/etcd/memory/",
   "test/cli/process/descriptor-limit.test.ts",
   "test/cli/process/service.test.ts",

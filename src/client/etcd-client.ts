@@ -159,7 +159,7 @@ export class EtcdClient extends KeySpace {
         machine: options.machine,
         dialTimeoutMs: options.dialTimeoutMs ?? DIAL_TIMEOUT_MS,
         keepalive: { intervalMs, timeoutMs: options.keepaliveTimeoutMs ?? KEEPALIVE_TIMEOUT_MS },
-        userAgent: "etcd-ts-client",
+        userAgent: options.machine?.userAgent ?? "etcd-ts-client",
         repeatsCalls: (options.attemptsMax ?? ATTEMPTS_MAX) > 2,
         messageBytesMax: options.messageBytesMax ?? undefined,
       },

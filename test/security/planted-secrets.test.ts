@@ -17,6 +17,7 @@ import { stringify } from "yaml";
 import { idHex, utf8 } from "../../src/base/bytes.ts";
 import { hostUrl } from "../../src/base/go/go-url.ts";
 import { LIST_CERTIFICATES, TRY_CERTIFICATES } from "../../src/base/proto/certificate-methods.ts";
+import { CLIENT_LOAD } from "../../src/base/proto/client-load-method.ts";
 import { LeaderRequest } from "../../src/base/proto/generated/election.ts";
 import * as rpc from "../../src/base/proto/generated/rpc.ts";
 import { EtcdClient } from "../../src/client/index.ts";
@@ -42,6 +43,7 @@ const LIMIT_MS = 120_000;
 /** Ends streams, which may stay open after a refusal. */
 const STREAM_MS = 400;
 const KEY_NAME = "planted-key-name";
+const USER_AGENT = "planted-user-agent";
 const VALUE = "planted-value";
 const PASSWORD = "planted-root-password";
 const WRONG_PASSWORD = "planted-wrong-password";
@@ -212,7 +214,7 @@ test("no route, log or archive gives out a planted secret", { timeout: 300_000 }
 
   const credentials = [PASSWORD, WRONG_PASSWORD, rootToken.split(".")[0]!, ...Object.values(STORE_SECRETS)];
   const hashes = ["$2a$04$", "$2b$04$"];
-  const secrets = [...credentials, ...hashes, VALUE, KEY_NAME];
+  const secrets = [...credentials, ...hashes, VALUE, KEY_NAME, USER_AGENT];
   const pages = [...new Set(routes.mock.calls.map(({ arguments: [path] }) => path)), "/debug/pprof/snapshot"];
   const methods = [...own!.methods.keys()];
   assert.ok(pages.includes("/debug/pprof/heap") && methods.includes(rpc.KVService.range.path));
@@ -234,6 +236,25 @@ test("no route, log or archive gives out a planted secret", { timeout: 300_000 }
       const viaGateway = await send(`${url}/v3/kv/range`, { ...asRoot, token }, GATEWAY_BODY);
       for (const text of [viaGrpc!, viaGateway]) assert.deepEqual(secretsIn(text, secrets), [VALUE, KEY_NAME]);
     }
+  });
+
+  // A client with a watch stays in the list of clients, with its user agent and its resource.
+  for (const url of [clientUrl, standby.clientUrl]) {
+    const session = connect(url, { ca: authority.cert, ...rootCertificate }).on("error", () => undefined);
+    t.after(() => session.destroy());
+    const head = { ":method": "POST", ":path": rpc.WatchService.watch.path, "content-type": "application/grpc" };
+    const stream = session.request({ ...head, "user-agent": USER_AGENT }).on("error", () => undefined);
+    const watch = rpc.WatchRequest.encode({ createRequest: { key: utf8(`/users/${KEY_NAME}/plan`) } });
+    stream.write(Buffer.concat([Uint8Array.of(0, 0, 0, 0, watch.length), watch]));
+    await once(stream, "data");
+  }
+
+  await t.test("root sees the clients and their resources, but no value or credential", async () => {
+    for (const url of [clientUrl, standby.clientUrl]) {
+      const [report] = await callAll(url, [CLIENT_LOAD.path], asRoot);
+      assert.deepEqual(secretsIn(report!, secrets), [KEY_NAME, USER_AGENT]);
+    }
+    assert.ok(methods.includes(CLIENT_LOAD.path));
   });
 
   await t.test("at any listener, for a stranger or a user without permissions", async () => {
@@ -278,6 +299,7 @@ test("no route, log or archive gives out a planted secret", { timeout: 300_000 }
   await t.test("in errors, logs and the audit log, which may name keys", () => {
     for (const text of [...errors, ...lines, readFileSync(auditLogPath, "latin1")])
       requireNone("log", text, [...credentials, ...hashes, VALUE]);
+    assert.match(readFileSync(auditLogPath, "latin1"), /"method":"Clients\.Load".*"user":"guest".*"denied":true/);
   });
 
   await t.test("in the archive, which holds the data and still restores it", async () => {

@@ -3,6 +3,7 @@
  * optionally a backup archive. "The page" is the console's web page.
  */
 
+import type { ClusterLoad } from "../../base/client-load.ts";
 import { changing } from "../../base/text/printed-command.ts";
 import { EtcdClient } from "../../client/etcd-client.ts";
 import type { ToolEnvironment } from "../../etcd/disk/tool-environment.ts";
@@ -17,6 +18,7 @@ import { type FileSpace, fileSpace } from "../doctor/file-space.ts";
 import { findOwnBackup } from "../doctor/own-backup.ts";
 import type { SurveyorOptions } from "../doctor/surveyor.ts";
 import { archivedTimes } from "../inspect/archive-times.ts";
+import { LoadReader, limitClients } from "../inspect/cluster-load.ts";
 import { BackedSource } from "../inspect/source/backed-source.ts";
 import { ClusterSource, userOf } from "../inspect/source/cluster-source.ts";
 import { openSource } from "../inspect/source/open-source.ts";
@@ -28,6 +30,8 @@ import { withoutRestarts } from "./dev-advice.ts";
 import { Monitor, type MonitorOptions } from "./live/monitor.ts";
 import { Refusal } from "./problem.ts";
 import type { Backups, Health, MemberProcess, Moment, Overview, ResultOf, Session } from "./protocol.ts";
+
+const CLIENTS_SHOWN = 500;
 
 export const MEMBER_ACTIONS = ["stop", "start", "wipe"] as const;
 export type MemberAction = (typeof MEMBER_ACTIONS)[number];
@@ -52,6 +56,7 @@ interface Connection {
   readonly options: SurveyorOptions;
   readonly client: EtcdClient;
   readonly monitor: Monitor;
+  readonly loads: LoadReader;
 }
 
 export class Backend {
@@ -69,7 +74,13 @@ export class Backend {
     });
     if ("source" in target) return;
     const { cluster } = target;
-    this.#connection = { options: cluster, client: new EtcdClient(cluster), monitor: new Monitor(target) };
+    const client = new EtcdClient(cluster);
+    this.#connection = {
+      options: cluster,
+      client,
+      monitor: new Monitor(target),
+      loads: new LoadReader(client, cluster),
+    };
   }
 
   session(): Session {
@@ -174,6 +185,10 @@ export class Backend {
     return Object.fromEntries(await archivedTimes(this.#live().client, this.#backup().url, revisions));
   }
 
+  async clients(): Promise<ClusterLoad> {
+    return limitClients(await this.#live().loads.read(), CLIENTS_SHOWN);
+  }
+
   async fullCheck(): Promise<Health> {
     return this.#advised(await this.#live().monitor.fullCheck());
   }
@@ -218,7 +233,8 @@ export class Backend {
   }
 
   async close(): Promise<void> {
-    await Promise.all([this.#moments.close(), this.#connection?.client.close(), this.#connection?.monitor.close()]);
+    const { client, monitor, loads } = this.#connection ?? {};
+    await Promise.all([this.#moments.close(), client?.close(), monitor?.close(), loads?.close()]);
   }
 
   #requireWrites(): void {

@@ -5,6 +5,8 @@
  * Over 500 lines because it is the whole contract, which both sides compile against. It has no logic.
  */
 
+import type { ClusterLoad } from "../../base/client-load.ts";
+
 /** All request parameters. A name has the same type and meaning in every call. */
 export interface Params {
   key: string;
@@ -82,6 +84,7 @@ export interface Calls {
   session: Call<never, never, Session>;
   overview: Call<never, never, Overview>;
   fullCheck: Call<never, never, Health>;
+  clients: Call<never, never, ClusterLoad>;
   count: Call<never, "key" | "prefix", { count: number; revision: number }>;
   folder: Call<"prefix", At | "cursor" | "loaded", Listing>;
   search: Call<"query", At | "cursor" | "loaded", Listing>;

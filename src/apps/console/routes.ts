@@ -42,6 +42,7 @@ export function routesOf(backend: Backend): Routes {
     session: { run: () => backend.session() },
     overview: { run: () => backend.overview() },
     fullCheck: { run: () => backend.fullCheck() },
+    clients: { run: () => backend.clients() },
     count: { run: reading(countSelection) },
     folder: { needs: ["prefix"], run: reading(listFolder) },
     search: { needs: ["query"], run: reading(searchKeys) },

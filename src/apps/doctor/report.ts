@@ -16,6 +16,7 @@ import { checkBackup, checkCertificates } from "./checks/expiry.ts";
 import { checkFollow, isTakingSnapshot, lacksCopy } from "./checks/follow.ts";
 import { checkIdentity } from "./checks/identity.ts";
 import { checkDisks, checkPeerLatency } from "./checks/latency.ts";
+import { checkLoad, hasLoad } from "./checks/load.ts";
 import { checkLostMajority } from "./checks/lost-majority.ts";
 import { checkMemory } from "./checks/memory.ts";
 import { checkPeerAccess } from "./checks/peer-access.ts";
@@ -120,6 +121,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
   damage: needsEachMember(checkDamage),
   space: needsEachMember(checkSpace),
   memory: needsEachMember(checkMemory),
+  load: needsEachMember(checkLoad),
   hashes: needsEachMember(checkHashes),
   "disk-latency": needsEachMember(checkDisks),
   "peer-latency": needsEachMember(checkPeerLatency),
@@ -151,7 +153,8 @@ const plainEtcdctl: Etcdctl = (url, user) => ["etcdctl", `--endpoints=${url}`, .
 export function diagnose(survey: Survey, etcdctl: Etcdctl = plainEtcdctl): Report {
   const findings: (Finding & { check: string })[] = [];
   const applicable = responding(survey).some(isStandby) ? { follow: checkFollow, ...CHECKS } : CHECKS;
-  const checks = Object.entries(applicable).map(([name, check]): CheckReport => {
+  const named = Object.entries(applicable).filter(([name]) => name !== "load" || hasLoad(survey));
+  const checks = named.map(([name, check]): CheckReport => {
     const reason = standbyReason(survey, name);
     const results = reason === undefined ? [...check(survey, etcdctl)] : [{ skipped: reason }];
     const found = results.filter((result) => "code" in result);

@@ -3,6 +3,7 @@
  * survey, and the checks in `checks/` evaluate it.
  */
 import type { CatchUp } from "../../base/catch-up.ts";
+import type { MemberLoad } from "../../base/client-load.ts";
 import type { Activity, ActivityReport, ListedMember } from "../../base/member-activity.ts";
 import type { EncodedChain } from "../../base/proto/certificate-methods.ts";
 import type { FollowStatus } from "../../base/proto/follow-methods.ts";
@@ -84,6 +85,8 @@ export interface EndpointSurvey {
   readonly list: Probe<readonly ListedMember[]>;
   readonly metrics: Probe<Metrics>;
   readonly port: PortSurvey;
+  /** The member's clients. Absent for stock etcd, and for a member that rejects most calls. */
+  readonly load?: Probe<MemberLoad> | undefined;
   /** The replication status. Present only for a standby. */
   readonly follow?: Probe<FollowStatus> | undefined;
   /**

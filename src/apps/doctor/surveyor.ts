@@ -5,7 +5,9 @@
 
 import { setTimeout as delay } from "node:timers/promises";
 import { idHex } from "../../base/bytes.ts";
+import type { MemberLoad } from "../../base/client-load.ts";
 import { reportedDamage } from "../../base/errors/damage-refusal.ts";
+import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { ActivityReport } from "../../base/member-activity.ts";
 import { type FollowStatus, NO_COPY, STOPPED_PREFIX } from "../../base/proto/follow-methods.ts";
 import type { StatusResponse } from "../../base/proto/generated/rpc.ts";
@@ -253,7 +255,9 @@ export class Surveyor {
     const hasStopped = status.ok && status.value.errors.some((text) => text.startsWith(STOPPED_PREFIX));
     const isStandby = hasStopped || lacksCopy || samples?.has("etcd_ts_follow_state") === true;
     const state = status.ok ? stateFromStatus(status.value, samples) : samples && stateFromMetrics(samples);
+    const hasLoad = status.ok && !isDamaged && !lacksCopy && samples?.has("etcd_ts_build_info") === true;
     return {
+      ...(hasLoad && { load: await this.#load(url, status.value) }),
       ...(isStandby && { follow: status.ok ? await this.#followStatus(url) : status }),
       url,
       state,
@@ -296,6 +300,18 @@ export class Surveyor {
       if (!metrics.ok || !hasManyClients(metrics.value)) return status;
       await delay(REDIAL_MS);
     }
+  }
+
+  /** Returns undefined for a release without the RPC, and if a load balancer has picked another member. */
+  async #load(url: string, { header }: StatusResponse): Promise<Probe<MemberLoad> | undefined> {
+    const probe = await this.#call(url, (client) =>
+      client.maintenance.clientLoad().catch((error: unknown) => {
+        if (asEtcdError(error).code !== GrpcCode.Unimplemented) throw error;
+        return undefined;
+      }),
+    );
+    if (!probe.ok) return probe;
+    return probe.value?.memberId === idHex(header?.memberId ?? 0n) ? { ok: true, value: probe.value } : undefined;
   }
 
   /** Fetches a standby's follow status. Returns undefined if the standby has just been promoted. */

@@ -4,6 +4,7 @@
  */
 
 import { utf8, utf8Text } from "../../base/bytes.ts";
+import type { MemberLoad } from "../../base/client-load.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import {
   type CertificateTrial,
@@ -13,6 +14,7 @@ import {
   TRY_CERTIFICATES,
   type TryCertificatesRequest,
 } from "../../base/proto/certificate-methods.ts";
+import { CLIENT_LOAD } from "../../base/proto/client-load-method.ts";
 import {
   FOLLOW_PROMOTE,
   FOLLOW_RESET,
@@ -109,6 +111,14 @@ export class MaintenanceClient {
   async tryCertificates(request: TryCertificatesRequest): Promise<CertificateTrial> {
     const blob = utf8(JSON.stringify(request));
     return JSON.parse(utf8Text((await this.#caller.unary(TRY_CERTIFICATES, { blob }, "read", {}, this.#pin({}))).blob));
+  }
+
+  /**
+   * Returns an etcd-ts member's clients and their load. Needs the permission to read all keys.
+   * @internal
+   */
+  async clientLoad(options: MemberOptions = {}): Promise<MemberLoad> {
+    return JSON.parse(utf8Text((await this.#caller.unary(CLIENT_LOAD, {}, "read", options, this.#pin(options))).blob));
   }
 
   /**

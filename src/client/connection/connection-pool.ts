@@ -24,6 +24,8 @@ export interface MachineSettings {
   readonly proxyFor?: ProxyChoice | undefined;
   /** An auth token that was issued elsewhere (`etcdctl --auth-jwt-token`). Absent or empty means none. */
   readonly token?: string | undefined;
+  /** The user agent, by which `etcdctl top` tells a command from the applications on its machine. */
+  readonly userAgent?: string | undefined;
 }
 
 export interface PoolOptions {

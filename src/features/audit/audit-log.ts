@@ -7,6 +7,8 @@ import { latin1, utf8 } from "../../base/bytes.ts";
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import type { Timer } from "../../base/io/clock.ts";
 import { RotatingSink } from "../../base/io/node/rotating-sink.ts";
+import { LIST_CERTIFICATES, TRY_CERTIFICATES } from "../../base/proto/certificate-methods.ts";
+import { CLIENT_LOAD } from "../../base/proto/client-load-method.ts";
 import { ProblemError, problem } from "../../base/remedy/problem.ts";
 import type { FinishedCall } from "../../etcd/api/observer/finished-call.ts";
 import { observeCalls } from "../../etcd/api/observer/observe-calls.ts";
@@ -76,6 +78,7 @@ export class AuditLog {
     const observed = observeCalls(router, {
       observer: (call) => this.#record(call),
       clock: this.#platform.clock,
+      moreReads: [CLIENT_LOAD, LIST_CERTIFICATES, TRY_CERTIFICATES],
       txnOpsMax: this.#config.maxTxnOps,
       outcomeWaitMs: requestTimeoutMs(this.#config),
     });

@@ -1,10 +1,16 @@
-/** Tells operators who is connected to the member, and who loads it. */
+/**
+ * Tells operators who is connected to the member, and who loads it.
+ *
+ * - A *client* is a user or certificate name, an address without the port, and a user agent.
+ * - A *meter* counts the calls of one connection and user in their client's *tally*.
+ * - The *ledger* collects the tallies, and keeps the last seconds.
+ */
 import type { MemberServices } from "../../etcd/api/services/member-services.ts";
 import type { Feature } from "../../etcd/member/feature.ts";
 import type { Member } from "../../etcd/member/member.ts";
-import { jobGroup } from "../../etcd/member/upkeep/job.ts";
 import { certificateMethods, type MemberTls } from "./certificates/certificate-service.ts";
 import { expiryFamilies } from "./certificates/expiry-families.ts";
+import { LoadAccounting } from "./load-accounting.ts";
 import { OpenConnections } from "./open-connections.ts";
 
 export function clientsFeature(
@@ -12,15 +18,18 @@ export function clientsFeature(
   parts: { readonly services: MemberServices; readonly tls: MemberTls | undefined },
 ): Feature {
   const connections = new OpenConnections();
+  const load = new LoadAccounting(member, parts.services, connections);
   return {
-    ...jobGroup(),
+    ...load.job,
     onConnect: (connection) => connections.add(connection),
     onDisconnect: (connection) => connections.delete(connection),
     methods: (methods) =>
-      new Map([
-        ...methods,
-        ...certificateMethods(member, { gate: parts.services.gate, tls: parts.tls, open: connections }),
-      ]),
+      load.methods(
+        new Map([
+          ...methods,
+          ...certificateMethods(member, { gate: parts.services.gate, tls: parts.tls, open: connections }),
+        ]),
+      ),
     metrics: (families) => expiryFamilies(families, member, parts.tls),
   };
 }

@@ -6,6 +6,7 @@ import type { GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { Charge } from "../socket/charge.ts";
 import type { ConnectionInfo } from "../socket/connection-info.ts";
 import type { Span } from "../tracing/span.ts";
+import type { CallMeter } from "./call-meter.ts";
 
 /** Maps a full method path ("/etcdserverpb.KV/Range") to its handler. */
 export type GrpcRouter = ReadonlyMap<string, GrpcMethod>;
@@ -61,9 +62,11 @@ export interface ServerCall {
    * For a call through the JSON gateway: the HTTP client's connection, with its certificate. Never used for
    * authentication.
    */
-  readonly gatewayConnection?: ConnectionInfo;
+  readonly gatewayConnection?: ConnectionInfo | undefined;
   /** Present only if the member has an observer of calls (`etcd/api/observer`). */
   readonly observation?: CallObservation;
+  /** Where the call's cost is reported, if anybody counts it. It changes when the caller is identified. */
+  meter?: CallMeter | undefined;
   /** The trace of this call; undefined when it is not sampled, which is nearly always. */
   readonly span: Span | undefined;
   /** First value of a request metadata key (lowercase), decoded to text ("-bin" keys: base64 as sent). */

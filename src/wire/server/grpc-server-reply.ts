@@ -5,6 +5,7 @@
 import { EtcdError } from "../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../base/errors/grpc-code.ts";
 import type { Clock } from "../../base/io/clock.ts";
+import type { CallMeter } from "../grpc/call-meter.ts";
 import { GRPC_CONTENT_TYPE } from "../grpc/format/content-type.ts";
 import { ENVELOPE_BYTES } from "../grpc/format/envelope.ts";
 import { encodeStatusMessage, headerText } from "../grpc/format/status.ts";
@@ -65,6 +66,7 @@ export abstract class GrpcServerReply extends Http2Stream {
   finished: boolean;
   cancelled: boolean;
   span: Span | undefined;
+  meter: CallMeter | undefined;
   #headersSent: boolean;
   #wantsDrain: boolean;
   /** Remaining bytes of the message that `beginMessage` started. */
@@ -87,6 +89,7 @@ export abstract class GrpcServerReply extends Http2Stream {
     this.finished = false;
     this.cancelled = false;
     this.span = undefined;
+    this.meter = undefined;
     this.#headersSent = false;
     this.#wantsDrain = false;
     this.#messageLeft = 0;
@@ -158,6 +161,7 @@ export abstract class GrpcServerReply extends Http2Stream {
     if (this.finished) return true;
     if (!this.#headersSent) this.#writeHeaders();
     this.#countSent(run.length - messages * ENVELOPE_BYTES, messages);
+    this.meter?.sent(run.length);
     // Access `pace` even without repeated events. The first access creates the connection's pacer (fan-out-pace.ts),
     // which sends a PING to measure the round-trip time. This happens before any events, because the first batch is a
     // watch's creation response.
@@ -179,6 +183,7 @@ export abstract class GrpcServerReply extends Http2Stream {
     for (let i = 0; i < parts.length; i++) bytes += parts[i]!.length;
     if (!this.#headersSent) this.#writeHeaders();
     this.#countSent(bytes, 1);
+    this.meter?.sent(bytes);
     writeMessage(this, parts, bytes, false);
   }
 
@@ -200,10 +205,12 @@ export abstract class GrpcServerReply extends Http2Stream {
 
   continueMessage(...parts: Uint8Array[]): boolean {
     if (this.finished) return true;
+    const leftBefore = this.#messageLeft;
     for (let i = 0; i < parts.length; i++) {
       this.#messageLeft -= parts[i]!.length;
       this.enqueue(parts[i]!);
     }
+    this.meter?.sent(leftBefore - this.#messageLeft);
     if (this.#messageLeft < 0) {
       this.#messageLeft = 0;
       throw new RangeError("continueMessage: more bytes than beginMessage announced");
@@ -320,6 +327,7 @@ export abstract class GrpcServerReply extends Http2Stream {
   #finish(code: GrpcCode, message: string): void {
     this.finished = true;
     this.onFinish?.();
+    this.meter?.finished();
     if (this.span !== undefined) endCallSpan(this.span, code, message);
     this.releaseRequests();
     const stats = this.head.stats;

@@ -11,6 +11,7 @@ import {
   RefreshCw,
   ShieldCheck,
   Sun,
+  Users,
 } from "lucide-preact";
 import type { VNode } from "preact";
 import { useEffect, useRef } from "preact/hooks";
@@ -19,6 +20,7 @@ import type { Overview, Problem } from "../protocol.ts";
 import { AccessView } from "./access/access-view.tsx";
 import { ActivityView } from "./activity/activity-view.tsx";
 import { BackupsView } from "./backups/backups-view.tsx";
+import { ClientsView } from "./clients/clients-view.tsx";
 import { Button } from "./components/controls.tsx";
 import { Badge, Notice } from "./components/layout.tsx";
 import { Loaded } from "./components/states.tsx";
@@ -38,6 +40,7 @@ const VIEWS = [
   { name: "keys", title: "Keys", Icon: KeyRound, View: KeysView },
   { name: "space", title: "Space", Icon: LayoutDashboard, View: SpaceView },
   { name: "activity", title: "Activity", Icon: Activity, View: ActivityView },
+  { name: "clients", title: "Clients", Icon: Users, View: ClientsView },
   { name: "backups", title: "Backups", Icon: Archive, View: BackupsView },
   { name: "access", title: "Access", Icon: ShieldCheck, View: AccessView },
 ] as const;

@@ -41,7 +41,7 @@ export async function clientOptions(invocation: Invocation, globalFlags?: FlagSe
     keepaliveIntervalMs: clientIntervalMs(config.keepaliveTimeMs),
     keepaliveTimeoutMs: positive(config.keepaliveTimeoutMs),
     messageBytesMax: positive(config.receiveBytesMax),
-    machine: { schemeTls: tlsWithoutFlags, proxyFor, token },
+    machine: { schemeTls: tlsWithoutFlags, proxyFor, token, userAgent: invocation.command.path },
   };
 }
 

@@ -113,7 +113,8 @@ export class KvReads {
   }
 
   #streamLarge(large: LargeResponse, read: TimedRead): void {
-    this.#server.streamLarge(large, read.call).then(
+    read.call.meter?.worked(this.#server.now() - read.executedMs, read.request);
+    this.#server.streamLarge(large, read.call, read.request).then(
       () => {
         read.span?.end();
         this.#server.observe(read, undefined, undefined);

@@ -60,7 +60,7 @@ export interface KvServer {
     call: ServerCall,
   ): Promise<Uint8Array>;
   /** Streams a large response in chunks, with back-pressure, from a fixed view of the database. */
-  streamLarge(large: LargeResponse, call: ServerCall): Promise<void>;
+  streamLarge(large: LargeResponse, call: ServerCall, request?: RangeRequest | TxnRequest): Promise<void>;
   /** Serves RangeStream: sends the range at one revision as messages of bounded size. */
   rangeStream(request: RangeRequest, call: ServerCall): Promise<void>;
   /** Records a finished read in etcd_server_request_duration_seconds, and logs it if it was slow. */

@@ -18,7 +18,7 @@ import { needsFragments, responseMessages, responseSize } from "../../state/watc
 import type { EarlyResumption } from "../../state/watch/resume-point.ts";
 import type { WatchHub } from "../../state/watch/watch-hub.ts";
 import type { WatchResponse } from "../../state/watch/watch-response.ts";
-import type { WatchSignals, WatchStream } from "../../state/watch/watcher.ts";
+import type { Watcher, WatchSignals, WatchStream } from "../../state/watch/watcher.ts";
 import { type CallGate, logInAgain } from "./call-gate.ts";
 import { watchSpan } from "./call-spans.ts";
 import { malformedMessage } from "./malformed-message.ts";
@@ -52,6 +52,8 @@ export interface WatchCalls {
   callReady(call: WatchCall, isBacklogged: boolean): void;
   callEnded(call: WatchCall): void;
   scheduleCatchUp(): void;
+  /** Notes that a call has watchers that must read the history. */
+  callLags(call: WatchCall): void;
 }
 
 export class WatchCall implements WatchSignals {
@@ -188,7 +190,12 @@ export class WatchCall implements WatchSignals {
       this.#forget();
       return sent.cost;
     }
-    if (sent.responses > 0) sent.observe(this.#service.sendSeconds, (clock.now() - startMs) / 1000);
+    if (sent.responses > 0) {
+      const tookMs = clock.now() - startMs;
+      sent.observe(this.#service.sendSeconds, tookMs / 1000);
+      this.#call.meter?.worked(tookMs);
+    }
+    if (this.#stream.waiting.size > 0) this.#service.callLags(this);
     this.#regulateReceiving();
     return sent.cost;
   }
@@ -327,6 +334,7 @@ export class WatchCall implements WatchSignals {
       prevKv: request.prevKv,
       fragment: request.fragment,
     });
+    if (this.#stream.waiting.size > 0) this.#service.callLags(this);
     if (span !== undefined && watcher !== undefined) {
       this.#spans ??= new Map();
       this.#spans.set(watcher.id, span);
@@ -343,6 +351,18 @@ export class WatchCall implements WatchSignals {
 
   get connection(): ServerCall["connection"] {
     return this.#call.connection;
+  }
+
+  get meter(): ServerCall["meter"] {
+    return this.#call.meter;
+  }
+
+  get watchers(): ReadonlyMap<number, Watcher> {
+    return this.#stream.watchers;
+  }
+
+  get isCurrent(): boolean {
+    return this.#stream.notCurrent.size === 0;
   }
 
   metadata(name: string): string | undefined {

@@ -45,6 +45,8 @@ const FEW_EVENTS_MAX = 16;
  * catch up. In that case the writes themselves have taken at least this long.
  */
 const CATCH_UP_MS_MAX = 6;
+/** Watchers share their scans of the history. This much of that time is divided among their calls at once. */
+const CATCH_UP_METERED_MS = 20;
 
 export class WatchService implements WatchCalls {
   readonly sendSeconds: WatchSendSeconds = new WatchSendSeconds();
@@ -60,6 +62,8 @@ export class WatchService implements WatchCalls {
    * the other calls leave unused.
    */
   readonly #backlogged = new Fifo<WatchCall>();
+  readonly #lagging = new Set<WatchCall>();
+  #unmeteredMs = 0;
   #flushScheduled = false;
   #catchUpScheduled = false;
   readonly #catchUpSlices: Slices;
@@ -79,6 +83,10 @@ export class WatchService implements WatchCalls {
     return new Map<string, GrpcMethod>([
       ["/etcdserverpb.Watch/Watch", { kind: "stream", clientStreams: true, open: (call) => this.open(call) }],
     ]);
+  }
+
+  get calls(): Iterable<WatchCall> {
+    return this.#calls;
   }
 
   open(call: ServerCall): void {
@@ -151,6 +159,11 @@ export class WatchService implements WatchCalls {
 
   callEnded(call: WatchCall): void {
     this.#calls.delete(call);
+    this.#lagging.delete(call);
+  }
+
+  callLags(call: WatchCall): void {
+    this.#lagging.add(call);
   }
 
   scheduleCatchUp(): void {
@@ -159,10 +172,22 @@ export class WatchService implements WatchCalls {
     this.#catchUpSlices.onNext(() => {
       this.#catchUpScheduled = false;
       const { hub, clock } = this.server;
-      const endMs = clock.now() + CATCH_UP_MS_MAX;
+      const startMs = clock.now();
+      const endMs = startMs + CATCH_UP_MS_MAX;
       while (hub.catchUp() && hub.isOutpaced && clock.now() < endMs);
+      this.#unmeteredMs += clock.now() - startMs;
+      if (!hub.hasCatchUpWork || this.#unmeteredMs >= CATCH_UP_METERED_MS) this.#meterCatchUp();
       if (hub.hasCatchUpWork) this.scheduleCatchUp();
     });
+  }
+
+  #meterCatchUp(): void {
+    const shareMs = this.#unmeteredMs / this.#lagging.size;
+    this.#unmeteredMs = 0;
+    for (const call of this.#lagging) {
+      call.meter?.worked(shareMs);
+      if (call.isCurrent || !this.server.hub.hasCatchUpWork) this.#lagging.delete(call);
+    }
   }
 
   /** Returns the encoded header field (field 1) of a watch response, cached per revision and term. */

@@ -7,6 +7,7 @@ import { totalLength } from "../../../base/bytes.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import type { Clock, Timer } from "../../../base/io/clock.ts";
 import { uninitializedBuffer } from "../../../base/platform.ts";
+import type { CallMeter } from "../../../wire/grpc/call-meter.ts";
 import { forEachMessage } from "../../../wire/grpc/format/envelope.ts";
 import type { GrpcMethod, ServerCall } from "../../../wire/grpc/server-call.ts";
 import type { TransportMetrics } from "../../../wire/server/transport-metrics.ts";
@@ -58,6 +59,7 @@ export class GatewayCall implements ServerCall {
   deadlineMs: number | undefined;
   cancelled = false;
   readonly span: Span | undefined;
+  meter: CallMeter | undefined;
   onMessage: ((message: Uint8Array) => void) | undefined;
   onHalfClose: (() => void) | undefined;
   onCancel: (() => void) | undefined;
@@ -202,9 +204,15 @@ export class GatewayCall implements ServerCall {
     this.#metrics.grpcReceivedBytes += message.length;
   }
 
+  #countSent(bytes: number): void {
+    this.#metrics.grpcSentBytes += bytes;
+    this.meter?.sent(bytes);
+  }
+
   #finish(code: GrpcCode, message: string): void {
     this.#finished = true;
     this.onFinish?.();
+    this.meter?.finished();
     if (this.span !== undefined) endCallSpan(this.span, code, message);
     this.#timer?.cancel();
     this.#long?.abort(message);
@@ -222,7 +230,7 @@ export class GatewayCall implements ServerCall {
 
   #handOver(parts: readonly Uint8Array[]): boolean {
     this.#metrics.method(this.method).messagesSent++;
-    this.#metrics.grpcSentBytes += totalLength(parts);
+    this.#countSent(totalLength(parts));
     return this.#buffer(this.#receiver.message(parts));
   }
 
@@ -271,7 +279,7 @@ export class GatewayCall implements ServerCall {
     const bytes = totalLength(parts);
     // Ignore empty parts, which may still arrive after the message is complete.
     if (this.#long === undefined) return bytes === 0 ? this.#buffer(0) : this.#gather(parts, bytes);
-    this.#metrics.grpcSentBytes += bytes;
+    this.#countSent(bytes);
     for (const part of parts) this.#long.add(part);
     return this.#buffer(bytes);
   }

@@ -275,6 +275,7 @@ class WebSocketExchange implements HttpExchange {
         return this.#authorization;
       case "origin":
       case "referer":
+      case "user-agent":
       case "host":
         return this.#request.header(name);
       default:

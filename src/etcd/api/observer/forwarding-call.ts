@@ -43,6 +43,18 @@ export class ForwardingCall implements ServerCall {
     return this.inner.connection;
   }
 
+  get gatewayConnection(): ServerCall["gatewayConnection"] {
+    return this.inner.gatewayConnection;
+  }
+
+  get meter(): ServerCall["meter"] {
+    return this.inner.meter;
+  }
+
+  set meter(meter: ServerCall["meter"]) {
+    this.inner.meter = meter;
+  }
+
   get span(): ServerCall["span"] {
     return this.inner.span;
   }

@@ -38,6 +38,8 @@ export interface ObserverOptions {
   readonly observer: CallObserver;
   readonly clock: Clock;
   readonly txnOpsMax: number;
+  /** Methods beyond etcd's that are observed too, as reads. */
+  readonly moreReads?: readonly MethodInfo[];
   /**
    * If a client disconnects and its write has no result after one to two times this period, the write is reported as
    * cancelled.
@@ -62,11 +64,12 @@ export function observeCalls(router: GrpcRouter, options: ObserverOptions): Obse
     if (newer.push(call) >= ORPHANS_MAX) age();
   };
   const methods = new Map(router);
-  for (const info of SERVICES.flatMap((service) => Object.values(service) as MethodInfo[])) {
+  const { moreReads = [] } = options;
+  for (const info of [...SERVICES.flatMap((service) => Object.values(service) as MethodInfo[]), ...moreReads]) {
     const method = router.get(info.path);
     if (method === undefined) continue;
     const name = info.path.replace(/^.*\./, "").replace("/", ".");
-    const blankSubject = { kind: kindOf(info), keys: [] };
+    const blankSubject = { kind: moreReads.includes(info) ? "read" : kindOf(info), keys: [] };
     methods.set(info.path, observed(method, { ...options, info, name, blankSubject, onOrphan }));
   }
   const timer = options.clock.setRepeating(options.outcomeWaitMs, age);

@@ -102,13 +102,15 @@ export class GateServer implements CallGate {
   }
 
   identify(call: ServerCall, settle: (identity: AuthInfo | undefined, error: EtcdError | undefined) => void): void {
-    const { observation } = call;
-    if (observation === undefined) {
+    if (!this.#member.state.auth.enabled) {
       this.#authenticator.identify(call, settle);
       return;
     }
     this.#authenticator.identify(call, (identity, error) => {
-      if (identity !== undefined) observation.user = identity.username;
+      if (identity !== undefined) {
+        if (call.observation !== undefined) call.observation.user = identity.username;
+        call.meter = call.meter?.forUser(identity.username);
+      }
       settle(identity, error);
     });
   }

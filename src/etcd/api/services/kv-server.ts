@@ -264,7 +264,7 @@ export class MemberKvServer implements KvServer {
     return member.header.response(member.state.store.revision);
   }
 
-  async streamLarge(large: LargeResponse, call: ServerCall): Promise<void> {
+  async streamLarge(large: LargeResponse, call: ServerCall, request?: RangeRequest | TxnRequest): Promise<void> {
     const { clock, state, header } = this.#member;
     const drain = new DrainSignal(call);
     const { charge } = call;
@@ -280,7 +280,9 @@ export class MemberKvServer implements KvServer {
         // from compaction, but not in a new database that a leader's snapshot has installed.
         if (reader === undefined && now !== state && large.atRevision < now.store.compactRevision)
           throw etcdError("Compacted");
+        const startMs = clock.now();
         const isPrepared = large.prepare(reader ?? now.backend);
+        call.meter?.worked(clock.now() - startMs, request);
         const { heldBytes } = large;
         const refusal = isPrepared ? undefined : refuseRead(heldBytes, state.memory.readBytesMax);
         if (refusal !== undefined) throw refusal;
@@ -305,7 +307,9 @@ export class MemberKvServer implements KvServer {
         const chunk = large.nextChunk(reader ?? this.#unpinned(large), header, pace.bytes, (bytes) =>
           call.lend(bytes),
         )!;
-        pace.took(chunk.length, clock.now() - startMs);
+        const tookMs = clock.now() - startMs;
+        pace.took(chunk.length, tookMs);
+        call.meter?.worked(tookMs, request);
         const canSendMore = call.continueMessage(chunk);
         drain.sent(canSendMore);
         return !canSendMore || large.isWritten;
@@ -337,7 +341,8 @@ export class MemberKvServer implements KvServer {
   }
 
   async rangeStream(request: RangeRequest, call: ServerCall): Promise<void> {
-    const { header, config } = this.#member;
+    const { clock, header, config } = this.#member;
+    call.meter?.read();
     const drain = new DrainSignal(call);
     const stream = new RangeStream(this.store, request, config.maxRequestBytes);
     const jobs = this.#jobsFor(request);
@@ -349,7 +354,9 @@ export class MemberKvServer implements KvServer {
       stream.store = this.store;
       // Allow a chunk half the memory limit for a response, because sending copies each chunk once.
       stream.heldBytesMax = this.#member.state.memory.responseBytesMax / 2;
+      const startMs = clock.now();
       const chunk = stream.step(header, call);
+      call.meter?.worked(clock.now() - startMs, request);
       call.charge.set("list", stream.heldBytes);
       if (chunk !== undefined) drain.sent(call.send(chunk));
       return chunk !== undefined;
@@ -374,6 +381,8 @@ export class MemberKvServer implements KvServer {
     // for chunk by chunk.
     if (response !== undefined && executionMs > NOTED_MS) this.#reads.spend(executionMs);
     const success = error === undefined;
+    read.call.meter?.read();
+    if (response !== undefined) read.call.meter?.worked(executionMs, read.request);
     metrics.requestSeconds.observe(read.type, success, tookMs / 1000);
     if (read.executedMs >= 0 && read.type === "Range")
       (success ? metrics.rangeSeconds : metrics.failedRangeSeconds).observe(executionMs / 1000);

@@ -47,7 +47,10 @@ export class MemberLocalKv implements LocalKv {
     return await this.#kv.readInTurn(request, () => {
       if (call?.cancelled) throw etcdError("Canceled");
       this.#kv.checkRange(identity, request);
+      const startMs = this.#kv.now();
       const response = encodeRangeResponse(executeRange(this.#kv.store, request), this.#kv.header);
+      call?.meter?.read();
+      call?.meter?.worked(this.#kv.now() - startMs, request);
       this.#kv.checkIdentityFresh(identity);
       return RangeResponse.decode(response);
     });

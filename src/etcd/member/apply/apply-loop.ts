@@ -349,6 +349,7 @@ export class ApplyLoop {
     const slot = suffix >= 0 ? this.#pending.take(suffix) : undefined;
     if (slot !== undefined) {
       slot.request.span?.event("Receive raft result");
+      slot.request.call?.meter?.wrote(nowMs - startMs, request, payload);
       this.#effects.responding(slot, request, payload, nowMs, result);
     }
     const { response, error, compaction } = result;

@@ -13,7 +13,7 @@ import type { OutcomeHistograms } from "../metrics/outcome-histograms.ts";
 import { REQUEST_TYPE_NAMES } from "../metrics/request-types.ts";
 
 /** The gRPC call on whose behalf a proposal or a read is made. */
-export type RequestCall = Partial<Pick<ServerCall, "cancelled" | "deadlineMs" | "connection">>;
+export type RequestCall = Partial<Pick<ServerCall, "cancelled" | "deadlineMs" | "connection" | "meter">>;
 
 export interface PendingRequest {
   /** Called exactly once, with either the encoded response or an error (a rejection, a timeout or a shutdown). */

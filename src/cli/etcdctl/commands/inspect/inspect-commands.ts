@@ -136,12 +136,12 @@ const DU: CommandSpec = {
 const TOP: CommandSpec = {
   use: "top [options] [prefix]",
   args: { max: 1 },
-  short: "Shows live writes and bytes per second by prefix, and the hottest keys",
+  short: "Shows who loads the cluster, the writes by prefix, and the hottest keys",
   flags: [
     ...GROUP_FLAGS,
     { name: "interval", kind: "duration", default: "2s", usage: "Time between reports" },
     count("count", 0, "Exit after so many reports (default: run until interrupted)"),
-    count("limit", 10, "Groups and keys to show; 0 shows all"),
+    count("limit", 10, "Clients, groups and keys to show; 0 shows all"),
   ],
   formats: () => ["simple", "table", "json"],
   run: async (invocation) => (await import("./top.ts")).runTop(invocation),

@@ -5,6 +5,7 @@
 
 import { type FileSpace, fileSpace } from "../../../../apps/doctor/file-space.ts";
 import { findOwnBackup } from "../../../../apps/doctor/own-backup.ts";
+import { LoadReader } from "../../../../apps/inspect/cluster-load.ts";
 import { BackedSource } from "../../../../apps/inspect/source/backed-source.ts";
 import { ClusterSource } from "../../../../apps/inspect/source/cluster-source.ts";
 import { historyLimit, OLDER_SOURCE_HINT } from "../../../../apps/inspect/source/history-limit.ts";
@@ -114,6 +115,12 @@ export class Inspection {
       this.#opened.push(this.#cluster.client);
     }
     return this.#cluster;
+  }
+
+  async loadReader(): Promise<LoadReader> {
+    const reader = new LoadReader((await this.cluster()).client, this.#clientOptions!);
+    this.#opened.unshift(reader);
+    return reader;
   }
 
   /** Returns the cluster, continued into its backup. */

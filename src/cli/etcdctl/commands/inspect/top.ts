@@ -1,13 +1,16 @@
-/** `etcdctl top`: shows live write rates by prefix, and the most written keys. */
+/** `etcdctl top`: shows the clients and their load, live write rates by prefix, and the most written keys. */
 import { setTimeout as delay } from "node:timers/promises";
 import { isatty } from "node:tty";
 import { type Activity, ActivityMeter, followChanges, type Rate } from "../../../../apps/inspect/activity.ts";
+import { limitClients } from "../../../../apps/inspect/cluster-load.ts";
 import { groupingOf } from "../../../../apps/inspect/grouping.ts";
 import { prefixSpan } from "../../../../apps/inspect/source/key-span.ts";
+import type { ClusterLoad } from "../../../../base/client-load.ts";
 import { humanBytes } from "../../../../base/text/human-bytes.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { badArgs, clock } from "../../connection/session.ts";
+import { clientsText } from "./clients-text.ts";
 import { groupOptions, outputFormat } from "./inspect-arguments.ts";
 import { Inspection } from "./inspection.ts";
 import { columns, jsonLine } from "./report-text.ts";
@@ -16,7 +19,8 @@ const CLEAR_SCREEN = "\x1b[H\x1b[2J";
 const INTERVAL_MIN_MS = 100;
 const INTERVAL_MAX_MS = 24 * 3_600_000;
 
-interface Report extends Activity {
+interface Report extends Activity, Omit<ClusterLoad, "others"> {
+  readonly otherClients: ClusterLoad["others"];
   readonly time: string;
   readonly isConnected: boolean;
   readonly isPartial: boolean;
@@ -34,6 +38,9 @@ export async function runTop(invocation: Invocation): Promise<void> {
     const source = await inspection.cluster();
     const meter = new ActivityMeter(await groupingOf(source, groups));
     const view = await source.view(prefixSpan(groups.prefix ?? ""));
+    const loads = await inspection.loadReader();
+    // Connect, and find the members that do not respond, during the first interval.
+    void loads.read();
     const stop = new AbortController();
     const { signal } = stop;
     let isConnected = true;
@@ -41,14 +48,21 @@ export async function runTop(invocation: Invocation): Promise<void> {
       for (let left = flags.number("count") || Number.POSITIVE_INFINITY; left > 0; left--) {
         const startMs = clock.now();
         await delay(intervalMs, undefined, { signal });
+        const whole = await loads.read();
+        signal.throwIfAborted();
+        const load = limitClients(whole, limit);
+        const { others: otherClients, ...listed } = load;
         const activity = meter.take({ seconds: (clock.now() - startMs) / 1000, limit });
         const report = {
           time: new Date(clock.wallNow()).toISOString(),
           isConnected,
           isPartial: view.isPartial,
           ...activity,
+          ...listed,
+          otherClients,
         };
-        inspection.print(format === "json" ? jsonLine(report) : reportText(report, { format, by: groups.by }));
+        const clients = clientsText(load, format, whole.clients.length > limit);
+        inspection.print(format === "json" ? jsonLine(report) : reportText(report, { format, by: groups.by, clients }));
       }
       if (!isConnected) throw new CommandExit(ExitCode.Error, "the connection is lost, so the report lacks writes");
     };
@@ -61,13 +75,13 @@ export async function runTop(invocation: Invocation): Promise<void> {
   });
 }
 
-function reportText(report: Report, { format, by }: Record<"format" | "by", string>): string {
+function reportText(report: Report, { format, by, clients }: Record<"format" | "by" | "clients", string>): string {
   const table = (title: string, rates: readonly Rate[]): string =>
     columns(format, [["WRITES/S", "DELETES/S", "BYTES/S", title], ...rates.map(cells)]);
   const scope = report.isPartial ? "  only the keys that you may read" : "";
   const state = report.isConnected ? "" : "  DISCONNECTED: writes are not seen";
   const tables = `${table(by.toUpperCase(), [...report.groups, report.total])}\n${table("HOTTEST KEYS", report.hottestKeys)}`;
-  return `${isatty(1) ? CLEAR_SCREEN : ""}${report.time}${scope}${state}\n${tables}\n`;
+  return `${isatty(1) ? CLEAR_SCREEN : ""}${report.time}${scope}${state}\n${clients}\n${tables}\n`;
 }
 
 function cells({ writesPerSecond, deletesPerSecond, bytesPerSecond, name }: Rate): string[] {
