@@ -1,5 +1,6 @@
 /** Contract tests for every inspection source: what it reports of a seeded workload must match the list of changes. */
 import assert from "node:assert/strict";
+import { replayRange } from "../../src/apps/inspect/changes/replay-range.ts";
 import { diffKeys } from "../../src/apps/inspect/diff.ts";
 import { deletedKeys, keyHistory } from "../../src/apps/inspect/history.ts";
 import { ALL_KEYS, prefixSpan } from "../../src/apps/inspect/source/key-span.ts";
@@ -76,6 +77,7 @@ export async function checkSource(
     await assert.rejects(source.count(span, { revision: compactRevision - 1 }), { kind: "Compacted" });
   await assert.rejects(collect(source.entries(span, { signal: AbortSignal.abort() })), { kind: "Aborted" });
   await Promise.all(KEYS.map((key) => checkHistory(source, key, history)));
+  await checkReplay(source, history);
   await checkReports(source, changes);
   assert.deepEqual(await source.leaseIds(), [LEASE]);
   assert.deepEqual((await source.lease(LEASE))?.keys.map(utf8Text), ["leased"]);
@@ -84,6 +86,25 @@ export async function checkSource(
   assert.deepEqual(
     roles[0]!.permissions.map(({ access, keyBytes }) => [access, utf8Text(keyBytes)]),
     [["read", "/a/"]],
+  );
+}
+
+async function checkReplay(source: Source, history: { changes: Change[]; compactRevision: number }): Promise<void> {
+  const { changes, compactRevision } = history;
+  const range = { from: changes[5]!.revision, revision: changes.at(-2)!.revision };
+  const seen: unknown[] = [];
+  // The version before the compaction's own revision is gone.
+  const gaps = await replayRange(source, [prefixSpan("/")], range, ({ key, modRevision }, previous) => {
+    const old = previous();
+    if (modRevision > compactRevision) seen.push([modRevision, latin1(key), old && utf8Text(old.value)]);
+  });
+  assert.deepEqual(gaps, compactRevision > range.from ? [{ from: range.from, to: compactRevision - 1 }] : []);
+  assert.deepEqual(
+    seen,
+    changes
+      .slice(5, -1)
+      .filter(({ revision }) => revision > compactRevision)
+      .map(({ key, revision }) => [revision, key, stateAt(changes, revision - 1).get(key)]),
   );
 }
 

@@ -4,7 +4,9 @@ import { cp } from "node:fs/promises";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { findOwnBackup } from "../../../src/apps/doctor/own-backup.ts";
+import { listChanges } from "../../../src/apps/inspect/changes/list-changes.ts";
 import { keyHistory } from "../../../src/apps/inspect/history.ts";
+import { spanScope } from "../../../src/apps/inspect/selection/scope.ts";
 import { type BackedOptions, BackedSource } from "../../../src/apps/inspect/source/backed-source.ts";
 import { ClusterSource } from "../../../src/apps/inspect/source/cluster-source.ts";
 import { historyLimit } from "../../../src/apps/inspect/source/history-limit.ts";
@@ -92,6 +94,24 @@ test("an archive's history reaches to before a restore, and says what the restor
     assert.deepEqual(new Set((await source.timesOf!([2, 3, written])).keys()), new Set([2, 3, written]));
     assert.equal(await historyLimit(source), undefined);
   });
+});
+
+test("a list of changes crosses a compaction and a restore, and names the restore", async () => {
+  const check = async (source: Source): Promise<void> => {
+    const lines: string[] = [];
+    const { gaps, warnings } = await listChanges(source, {
+      sinceMs: 0,
+      selection: { prefix: utf8("/app/") },
+      scope: spanScope(prefixSpan("/app/")),
+      onChange: ({ type, key, timeMs }) => lines.push(`${type} ${key}${timeMs === undefined ? " undated" : ""}`),
+    });
+    const created = ["kept", "left-behind", "deleted"].map((name) => `created /app/${name}`);
+    assert.deepEqual([lines, gaps], [[...created, "deleted /app/deleted"], []]);
+    assert.match(warnings[0]!, /restored to revision 2, which undid the listed changes up to revision 3$/);
+  };
+  await backed({}, check);
+  const archive = await openSource(environment, url);
+  await withClosing(archive, () => check(archive));
 });
 
 test("undelete finds a key that a restore discarded, without asking, and tells it from a mistyped one", async () => {

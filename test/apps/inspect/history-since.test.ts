@@ -13,6 +13,7 @@ import { startEtcd } from "../../../src/start/index.ts";
 import { untilArchived } from "../../support/archived-revision.ts";
 import { callConsole } from "../../support/console-process.ts";
 import { encryptionConfig, sealWith } from "../../support/encryption.ts";
+import { freePort } from "../../support/free-port.ts";
 import { jsonValue, managedBy, message, protobufValue, TERMINATING } from "../../support/kubernetes-values.ts";
 import { repository } from "../../support/repository.ts";
 import { scratchFolder } from "../../support/scratch-folder.ts";
@@ -162,6 +163,17 @@ test("a user who may read two ranges gets their changes in order of revision", a
     const output = await etcdctl("history --since 10m --user app:pw", { endpoint });
     assert.deepEqual(rows(output, /^unknown$/), ["created /c/1 -", "created /a/1 -", "created /c/2 -"]);
     assert.match(output, /only the keys that you may read/);
+  });
+});
+
+test("without a quorum, one member is read", async () => {
+  await withoutBackup(async (endpoint) => {
+    await using other = new EtcdClient({ endpoints: endpoint, timeoutMs: 60_000 });
+    await other.put("/last", "");
+    await etcdctl(`member add absent --peer-urls=http://127.0.0.1:${await freePort()}`, { endpoint });
+    const output = await etcdctl("history --since 10m", { endpoint, timeout: "5s" });
+    assert.deepEqual(rows(output, /^unknown$/), ["created /last -"]);
+    assert.match(output, /has no quorum, so one member is read/);
   });
 });
 
