@@ -73,6 +73,7 @@ function Changes({ changes }: Pick<PastChanges, "changes">): VNode {
       {opened && (
         <Dialog title={`Revision ${opened.revision}`} isWide onClose={() => open(undefined)}>
           <KeyLink name={opened.key} />
+          {opened.manager !== "-" && <Name text={`Field manager: ${opened.manager}`} />}
           <div class="card editor">
             <Diff call="change" params={{ key: opened.key, revision: opened.revision, depth: 1 }} />
           </div>
