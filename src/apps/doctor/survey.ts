@@ -5,12 +5,17 @@
 import type { CatchUp } from "../../base/catch-up.ts";
 import type { MemberLoad } from "../../base/client-load.ts";
 import type { Activity, ActivityReport, ListedMember } from "../../base/member-activity.ts";
-import type { EncodedChain } from "../../base/proto/certificate-methods.ts";
+import type {
+  CertificateTrial,
+  EncodedChain,
+  MemberCertificates,
+  OwnCertificate,
+  PortKind,
+} from "../../base/proto/certificate-methods.ts";
 import type { FollowStatus } from "../../base/proto/follow-methods.ts";
 import type { ConnectionFailure } from "../../wire/client/connection-advice.ts";
 import type { ResourceContents } from "./key-groups.ts";
 import type { Metrics } from "./metrics.ts";
-import type { TrustSurvey } from "./trust-survey.ts";
 
 export interface Failure {
   readonly ok: false;
@@ -151,6 +156,19 @@ export interface Difference {
   readonly kind: "copies" | "split" | "state" | "unknown";
   readonly ends: readonly { readonly url: string; readonly memberId: string }[];
   readonly evidence: readonly string[];
+}
+
+/** A certificate that a member presents. */
+export interface Offer extends OwnCertificate {
+  readonly memberId: string;
+  readonly port: PortKind;
+}
+
+/** Both maps have the members that responded, by ID. A trial's verdicts are in the order of `offers`. */
+export interface TrustSurvey {
+  readonly offers: readonly Offer[];
+  readonly lists: ReadonlyMap<string, Probe<MemberCertificates>>;
+  readonly trials: ReadonlyMap<string, Probe<CertificateTrial>>;
 }
 
 export interface Survey {

@@ -3,29 +3,19 @@
  * of the TLS files, so a working cluster proves nothing about them.
  */
 import { X509Certificate } from "node:crypto";
-import type {
-  CertificateTrial,
-  MemberCertificates,
-  OwnCertificate,
-  PortKind,
-} from "../../base/proto/certificate-methods.ts";
+import type { MemberCertificates } from "../../base/proto/certificate-methods.ts";
 import type { EtcdClient } from "../../client/etcd-client.ts";
 import { summaryOf } from "../../wire/tls/certificate-summary.ts";
 import { isStockEtcd, responding } from "./cluster-facts.ts";
-import { failure, type MemberSurvey, type Probe, type RespondingMember, type Survey } from "./survey.ts";
-
-/** A certificate that a member presents. */
-export interface Offer extends OwnCertificate {
-  readonly memberId: string;
-  readonly port: PortKind;
-}
-
-/** Both maps have the members that responded, by ID. A trial's verdicts are in the order of `offers`. */
-export interface TrustSurvey {
-  readonly offers: readonly Offer[];
-  readonly lists: ReadonlyMap<string, Probe<MemberCertificates>>;
-  readonly trials: ReadonlyMap<string, Probe<CertificateTrial>>;
-}
+import {
+  failure,
+  type MemberSurvey,
+  type Offer,
+  type Probe,
+  type RespondingMember,
+  type Survey,
+  type TrustSurvey,
+} from "./survey.ts";
 
 type Call = <T>(url: string, call: (client: EtcdClient) => Promise<T>) => Promise<Probe<T>>;
 

@@ -7,6 +7,7 @@ import { after, before, beforeEach, test } from "node:test";
 import { reportText } from "../../../src/apps/doctor/printer.ts";
 import { diagnose, type Report } from "../../../src/apps/doctor/report.ts";
 import { Surveyor } from "../../../src/apps/doctor/surveyor.ts";
+import { SILENT_LOGGER } from "../../../src/base/io/logger.ts";
 import { NodeClock } from "../../../src/base/io/node/clock.ts";
 import { NodeRandom } from "../../../src/base/io/node/random.ts";
 import { EtcdClient } from "../../../src/client/index.ts";
@@ -198,10 +199,7 @@ test("given only a member that is cut off, doctor finds the quorum and the cause
 test("many clients are counted by certificate, few are named, and the rest is left when the time is up", async () => {
   const [clock, config] = [new NodeClock(), { ...cluster.members[0]!.server!.running.member.config }];
   const host = { clock, config, random: new NodeRandom() };
-  const files = new PortFiles(
-    host,
-    tlsSettings(config, "client", { ...cluster.members[0]!.server!.running.member, ...host }),
-  );
+  const files = new PortFiles(host, tlsSettings(config, "client", { ...host, logger: SILENT_LOGGER }));
   const chains = Array.from({ length: LISTED_MAX + 25 }, () =>
     chainOf([new X509Certificate(clients.issue().cert).raw]),
   );

@@ -4,8 +4,8 @@ import type { Step } from "../../../base/remedy/problem.ts";
 import { authoritiesOf, datedName, distinct, isNeeded, quotedName } from "../authorities.ts";
 import { isAvailable, isUnstarted, nameOf, namesOf, notCheckedReason } from "../cluster-facts.ts";
 import type { Finding, Results } from "../finding.ts";
-import { isResponding, type MemberSurvey, type Survey } from "../survey.ts";
-import { type Offer, type TrustSurvey, usesTls } from "../trust-survey.ts";
+import { isResponding, type MemberSurvey, type Offer, type Survey, type TrustSurvey } from "../survey.ts";
+import { usesTls } from "../trust-survey.ts";
 import { timeText, validity } from "./expiry.ts";
 
 /** A finding describes this many clients or CAs. */
@@ -167,8 +167,11 @@ function* rejectedClients(survey: Survey, trust: TrustSurvey): Results {
       ...trustedLines(trust, [...new Set(groups.map(({ member }) => member))], "client"),
     ],
     remedy: [
-      { text: "Such a client works only until it reconnects. If it was meant to be locked out, restart its member." },
-      { text: `Otherwise give it a new certificate. If its CA was dropped too early, put that back into the CA file.` },
+      { text: "Give each a new certificate before it reconnects. If its CA was dropped too early, put that back." },
+      {
+        text: "If it has a new one already, restart it or let it reconnect: a connection keeps its first certificate.",
+      },
+      { text: "If it is meant to be locked out, restart the member that it is connected to." },
     ],
   };
 }
