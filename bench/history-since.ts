@@ -3,7 +3,7 @@
  *
  *     npm run bench -- history-since [--changes 120000] [--objects 5000] [--bytes 2000] [--json] [--keep]
  *
- * The changes are updates of Pods in protobuf, or with --json of custom resources. They are written as fast as possible.
+ * The changes are updates of Pods in protobuf, or with --json of custom resources. They are written without pauses.
  * Target: 120,000 changes, which is 200 a second, in 5 s and 300 MiB.
  */
 import assert from "node:assert/strict";

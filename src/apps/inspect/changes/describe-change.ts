@@ -5,9 +5,8 @@ import { type ObjectKey, parseObjectKey } from "../../kubernetes/object-key.ts";
 import { toJson } from "../../kubernetes/render.ts";
 import { decodeStored } from "../../kubernetes/stored-value.ts";
 import { type WriteRecord, writeRecordOf } from "../../kubernetes/write-record.ts";
-import type { Entry, Previous } from "../source/source.ts";
+import type { Entry, Previous, WindowTimes } from "../source/source.ts";
 import { type Attribution, attribute } from "./attribution.ts";
-import type { WindowTimes } from "./window-times.ts";
 
 /** At most one of these is set. */
 export interface ChangeTime {

@@ -11,11 +11,10 @@ import { readablePart, type Scope, type Undecided } from "../selection/scope.ts"
 import type { Selection } from "../selection/selection.ts";
 import { historyLimit } from "../source/history-limit.ts";
 import { progressCounter, type ScanOptions } from "../source/scan.ts";
-import type { ReplayVisitor, Source } from "../source/source.ts";
+import type { ReplayVisitor, Source, WindowTimes } from "../source/source.ts";
 import { ChangeDescriber, type ListedChange } from "./describe-change.ts";
 import { revisionBefore } from "./lease-start.ts";
 import { type Gap, replayRange } from "./replay-range.ts";
-import type { WindowTimes } from "./window-times.ts";
 
 export interface ChangeQuery extends ScanOptions {
   readonly sinceMs: number;

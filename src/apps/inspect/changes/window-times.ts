@@ -10,35 +10,8 @@ import { type Mark, ObjectError } from "../../../recovery/backup/archive/envelop
 import { readLog } from "../../../recovery/backup/archive/log-reader.ts";
 import type { Point } from "../../../recovery/backup/archive/object-names.ts";
 import { parentOf } from "../../../recovery/backup/lineage/lineage.ts";
+import type { Restore, Stamp, WindowTimes } from "../source/source.ts";
 import { ancestorsOf } from "../source/timeline.ts";
-
-/** When the revisions after the previous stamp, up to this one, were applied. */
-export interface Stamp {
-  readonly revision: number;
-  readonly timeMs: number;
-  /** If false, `timeMs` is only an upper bound. */
-  readonly isExact: boolean;
-}
-
-export interface Restore {
-  /** The revision whose data was restored. */
-  readonly revision: number;
-  /** The end of the earlier backup history, and the start of the restored cluster's. */
-  readonly end: Point;
-  readonly start: Point;
-}
-
-export interface WindowTimes {
-  /** The last revision that is known to be older than the window. Undefined if the backup begins later. */
-  readonly before: number | undefined;
-  /** In order of revision. */
-  readonly stamps: readonly Stamp[];
-  /** The restores in the window, newest first. */
-  readonly restores: readonly Restore[];
-  readonly end: Point;
-  /** False if revisions after `end` may have been applied before its time. */
-  readonly isEndExact: boolean;
-}
 
 /** Reads the times of backup history `id`, and of those that it was restored from. */
 export async function windowTimes(

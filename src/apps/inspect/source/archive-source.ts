@@ -18,7 +18,7 @@ import { openArchive } from "../../../recovery/backup/open-archive.ts";
 import { planRestore, type RestorePlan, selectHistories } from "../../../recovery/backup/restore/restore-plan.ts";
 import { buildDatabase } from "../../../recovery/backup/restore/snapshot-at.ts";
 import { timesInLineage } from "../archive-times.ts";
-import { type WindowTimes, windowTimes } from "../changes/window-times.ts";
+import { windowTimes } from "../changes/window-times.ts";
 import { DatabaseSource } from "./database-source.ts";
 import type { KeySpan } from "./key-span.ts";
 import type { ScanOptions } from "./scan.ts";
@@ -36,6 +36,7 @@ import type {
   Retention,
   Source,
   SourceView,
+  WindowTimes,
 } from "./source.ts";
 import { discardedIn, historiesBeside, type Stretch, timelineOf } from "./timeline.ts";
 

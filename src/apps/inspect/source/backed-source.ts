@@ -8,7 +8,6 @@ import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import { ToolError } from "../../../base/errors/tool-error.ts";
 import { EtcdError } from "../../../client/errors.ts";
 import type { ToolEnvironment } from "../../../etcd/disk/tool-environment.ts";
-import type { WindowTimes } from "../changes/window-times.ts";
 import type { ClusterBackup, ClusterBackupOptions } from "./cluster-backup.ts";
 import type { ClusterSource } from "./cluster-source.ts";
 import { compactionLimit, compactRevisionOf } from "./history-limit.ts";
@@ -28,6 +27,7 @@ import type {
   Retention,
   Source,
   SourceView,
+  WindowTimes,
 } from "./source.ts";
 
 export interface BackedOptions extends Omit<ClusterBackupOptions, "url" | "history" | "isReported"> {

@@ -14,12 +14,12 @@ import { momentText } from "../../../recovery/backup/moment.ts";
 import { openArchive } from "../../../recovery/backup/open-archive.ts";
 import { planRestore } from "../../../recovery/backup/restore/restore-plan.ts";
 import { currentHistory, timesInLineage } from "../archive-times.ts";
-import { type WindowTimes, windowTimes } from "../changes/window-times.ts";
+import { windowTimes } from "../changes/window-times.ts";
 import { type ArchiveOptions, ArchiveSource, archiveLimit } from "./archive-source.ts";
 import type { ClusterSource } from "./cluster-source.ts";
 import { retentionOf } from "./history-limit.ts";
 import { ALL_KEYS } from "./key-span.ts";
-import type { Discarded, HistoryLimit, Retention, Source } from "./source.ts";
+import type { Discarded, HistoryLimit, Retention, Source, WindowTimes } from "./source.ts";
 import { ancestorsOf, discardedIn, historiesBeside, timelineOf } from "./timeline.ts";
 
 export interface ClusterBackupOptions

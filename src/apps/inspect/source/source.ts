@@ -8,7 +8,7 @@
 
 import type { KeyValue } from "../../../base/proto/generated/kv.ts";
 import type { Permission } from "../../../client/admin/auth-client.ts";
-import type { WindowTimes } from "../changes/window-times.ts";
+import type { Point } from "../../../recovery/backup/archive/object-names.ts";
 import type { KeySpan } from "./key-span.ts";
 
 /** One version of a key. In a deletion, `version` is 0 and only `key` and `modRevision` are set. */
@@ -67,6 +67,34 @@ export type ReplayVisitor = (change: Entry, previous: Previous) => void;
 export interface Discarded {
   readonly from: number;
   readonly to: number;
+}
+
+/** When the revisions after the previous stamp, up to this one, were applied. */
+export interface Stamp {
+  readonly revision: number;
+  readonly timeMs: number;
+  /** If false, `timeMs` is only an upper bound. */
+  readonly isExact: boolean;
+}
+
+export interface Restore {
+  /** The revision whose data was restored. */
+  readonly revision: number;
+  /** The end of the earlier backup history, and the start of the restored cluster's. */
+  readonly end: Point;
+  readonly start: Point;
+}
+
+export interface WindowTimes {
+  /** The last revision that is known to be older than the window. Undefined if the backup begins later. */
+  readonly before: number | undefined;
+  /** In order of revision. */
+  readonly stamps: readonly Stamp[];
+  /** The restores in the window, newest first. */
+  readonly restores: readonly Restore[];
+  readonly end: Point;
+  /** False if revisions after `end` may have been applied before its time. */
+  readonly isEndExact: boolean;
 }
 
 /** Where a source's history ends. */
