@@ -103,7 +103,7 @@ export async function listChanges(source: Source, query: ChangeQuery): Promise<C
   ];
   const warnings = [...missing];
   if (times === undefined) {
-    const reason = found ?? "only a backup records them";
+    const reason = typeof found === "string" ? found : "only a backup records them";
     const start =
       before === undefined
         ? "the list has all retained changes, also older ones"
