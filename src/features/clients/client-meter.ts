@@ -148,5 +148,5 @@ function identityOf({ remoteAddress, tls }: ConnectionInfo, userAgent: string): 
 
 /** Copies the start of the text, because a slice would keep all of it in memory. */
 function shortened(text: string): string {
-  return text.length < TEXT_LENGTH_MAX ? text : [...text.slice(0, TEXT_LENGTH_MAX)].join("");
+  return text.length < TEXT_LENGTH_MAX ? text : text.slice(0, TEXT_LENGTH_MAX).split("").join("");
 }
