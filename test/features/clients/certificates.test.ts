@@ -177,6 +177,14 @@ test("doctor offers no recovery if the members reject its own certificate", asyn
   for (const each of [survey, slow]) assert.doesNotMatch(reportText(diagnose(each)), /etcdutl|^Passed.*certificates/m);
 });
 
+test("peer ports that doctor cannot reach leave nothing unchecked", async () => {
+  const surveyor = new Surveyor(optionsOf(admin));
+  const survey = await surveyor.survey({ skipHashes: true }).finally(() => surveyor.close());
+  const closed = { isOpen: false, certificates: { ok: false, kind: "timeout", reason: "timed out" } } as const;
+  const members = survey.members.map((each) => ({ ...each, peerPorts: [{ ...each.peerPorts[0]!, ...closed }] }));
+  assert.equal(diagnose({ ...survey, members }).checks.find(({ name }) => name === "certificates")!.status, "passed");
+});
+
 test("given only a member that is cut off, doctor finds the quorum and the cause, and offers no recovery", async () => {
   await cluster.stopMember(2);
   const { own } = resetFiles();

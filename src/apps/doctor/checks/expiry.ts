@@ -35,7 +35,11 @@ export function* checkCertificates(survey: Survey): Results {
   for (const certificate of secure.length === 0 ? [] : (survey.ownCertificates ?? []))
     seen.set(JSON.stringify(certificate), { certificate, urls: [] });
   for (const { url, certificates } of secure) {
-    if (!certificates.ok) yield { skipped: `${url}: ${certificates.reason}` };
+    // Peer ports are often firewalled from clients. That hides nothing if the member lists its certificates itself.
+    const isListed = survey.members.some(
+      ({ id, peerUrls }) => peerUrls.includes(url) && survey.trust?.lists.get(id)?.ok,
+    );
+    if (!certificates.ok && !isListed) yield { skipped: `${url}: ${certificates.reason}` };
     for (const certificate of certificates.ok ? certificates.value : []) {
       const key = JSON.stringify(certificate);
       seen.set(key, { certificate, urls: [...(seen.get(key)?.urls ?? []), url] });
