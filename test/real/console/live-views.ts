@@ -158,6 +158,7 @@ async function marksStaleOverview(ui: ConsolePage): Promise<void> {
 
 async function keepsScrolledListStill(ui: ConsolePage, client: EtcdClient): Promise<void> {
   await ui.go("activity");
+  await ui.sees("Waiting for changes");
   await Promise.all(Array.from({ length: 80 }, (_, i) => client.put(`/still/${i}`, "")));
   await client.put("/still/last", "");
   await ui.sees("/still/last", "Changes");
