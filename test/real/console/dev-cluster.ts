@@ -109,6 +109,10 @@ async function browse(ui: ConsolePage): Promise<void> {
   await ui.sees("prefix /registry/events/", "Roles");
   await ui.sees("/registry/events/", "Leases");
   await ui.audit("access");
+
+  await ui.view("Clients");
+  await ui.sees("in the last 5 s");
+  await ui.audit("clients");
 }
 
 async function watch(ui: ConsolePage): Promise<void> {
