@@ -37,7 +37,6 @@ export class CallScope {
     this.requireLeader = options.requireLeader;
     this.apiVersion = options.apiVersion;
     this.deadlineMs = options.deadlineMs;
-    this.lastChannel = undefined;
     this.#call = options.call;
   }
 

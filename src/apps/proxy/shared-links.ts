@@ -6,12 +6,11 @@ import { CallScope } from "./call-scope.ts";
 
 export class SharedLinks<L> {
   readonly #make: (scope: CallScope, onUnused: () => void) => L;
-  readonly #links: Map<string, L>;
+  readonly #links = new Map<string, L>();
 
   /** `make` creates a link. The link must call `onUnused` when its last client has left, and is not used after that. */
   constructor(make: (scope: CallScope, onUnused: () => void) => L) {
     this.#make = make;
-    this.#links = new Map();
   }
 
   of({ token, requireLeader }: { readonly token: string; readonly requireLeader: boolean }): L {

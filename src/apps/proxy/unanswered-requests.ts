@@ -12,19 +12,16 @@ const REQUESTS_MAX = 256;
 
 export class UnansweredRequests {
   readonly #call: Call;
-  #count: number;
+  #count = 0;
   /**
    * The memory charged for this client: that of its requests, plus that of one stream to the cluster. The stream is
    * counted because a client with a unique auth token gets a stream of its own.
    */
-  #bytes: number;
-  #isPaused: boolean;
+  #bytes = 0;
+  #isPaused = false;
 
   constructor(call: Call) {
     this.#call = call;
-    this.#count = 0;
-    this.#bytes = 0;
-    this.#isPaused = false;
     this.#hold(UPSTREAM_CALL_BYTES);
   }
 

@@ -107,7 +107,7 @@ export class Leadership {
   /** The last known mod revision of the leader's key. */
   #modRevision: number;
   /** Resolves when all `proclaim()` calls so far have settled. */
-  #proclaimed: Promise<void>;
+  #proclaimed = Promise.resolve();
 
   /** @internal */
   constructor(space: KeyAccess, key: QueueKey, queueLease: QueueLease) {
@@ -118,7 +118,6 @@ export class Leadership {
     this.#key = key;
     this.#queueLease = queueLease;
     this.#modRevision = key.revision;
-    this.#proclaimed = Promise.resolve();
   }
 
   /**

@@ -25,27 +25,23 @@ export class QueueLease {
   readonly #isOwn: boolean;
   /** The map key of this call's place in `lease.places`: the queue key with its namespace prefix. */
   readonly #placeName: string;
-  readonly #held: AbortController;
+  readonly #held = new AbortController();
   /** The place in which this call is counted, or undefined if it is counted in none. */
   #place: Place | undefined;
   /**
    * True once revoking an owned lease has started. The lease then counts as ended locally, although the cluster may
    * still have it.
    */
-  #isRevoking: boolean;
-  #hasLeft: boolean;
+  #isRevoking = false;
+  #hasLeft = false;
 
   private constructor(queue: Queue, lease: Lease, isOwn: boolean) {
     this.#queue = queue;
     this.lease = lease;
     this.#isOwn = isOwn;
     this.#placeName = latin1(queue.space.wholeKey(queue.keyOf(lease)));
-    this.#held = new AbortController();
     // Any number of calls may listen on one lock's signal, and Node would warn of a leak above ten listeners.
     setMaxListeners(0, this.#held.signal);
-    this.#place = undefined;
-    this.#isRevoking = false;
-    this.#hasLeft = false;
   }
 
   /** Aborts when the lock or leadership is released, lost, or possibly lost. */

@@ -62,8 +62,8 @@ export class SoftwareTransaction {
   readonly #space: KeyAccess;
   readonly #guarantees: Guarantees;
   readonly #options: CallOptions;
-  readonly #reads: Map<string, Read>;
-  readonly #writes: Map<string, Write>;
+  readonly #reads = new Map<string, Read>();
+  readonly #writes = new Map<string, Write>();
   /** The first read. With serializable isolation, later reads use its revision. */
   #first: Promise<RangeResult> | undefined;
 
@@ -71,9 +71,6 @@ export class SoftwareTransaction {
     this.#space = space;
     this.#guarantees = lookUpOption("isolation", isolation, GUARANTEES);
     this.#options = options;
-    this.#reads = new Map();
-    this.#writes = new Map();
-    this.#first = undefined;
   }
 
   /** Returns the value as text, or undefined if the key does not exist. Sees this transaction's own writes. */

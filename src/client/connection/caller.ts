@@ -28,9 +28,9 @@ export class Caller implements CallHost {
   readonly timeoutMs: number | undefined;
   readonly attemptsMax: number;
   readonly #retryDelayMs: number;
-  #hasWarned: boolean;
-  #closed: boolean;
-  readonly #open: Set<{ closeWith(error: EtcdError): void }>;
+  #hasWarned = false;
+  #closed = false;
+  readonly #open = new Set<{ closeWith(error: EtcdError): void }>();
 
   constructor(options: CallerOptions) {
     this.clock = options.clock;
@@ -39,9 +39,6 @@ export class Caller implements CallHost {
     this.timeoutMs = options.timeoutMs;
     this.attemptsMax = options.attemptsMax;
     this.#retryDelayMs = options.retryDelayMs;
-    this.#hasWarned = false;
-    this.#closed = false;
-    this.#open = new Set();
   }
 
   get isClosed(): boolean {

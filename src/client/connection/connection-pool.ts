@@ -53,26 +53,19 @@ class Connection {
   channel: GrpcChannel | undefined;
   dialing: Promise<GrpcChannel> | undefined;
   /** Aborts the dial in progress. */
-  giveUp: () => void;
+  giveUp: () => void = () => undefined;
   /** The earliest time for the next dial, on the monotonic clock. */
-  nextDialMs: number;
-  backoffMs: number;
+  nextDialMs = 0;
+  backoffMs = 0;
   failure: EtcdError | undefined;
   /**
    * True if a dial has failed since callers started waiting. The endpoint is redialed, but the callers do not wait for
    * it to fail again.
    */
-  hasFailedInWait: boolean;
+  hasFailedInWait = false;
 
   constructor(endpoint: Endpoint) {
     this.endpoint = endpoint;
-    this.channel = undefined;
-    this.dialing = undefined;
-    this.giveUp = () => undefined;
-    this.nextDialMs = 0;
-    this.backoffMs = 0;
-    this.failure = undefined;
-    this.hasFailedInWait = false;
   }
 
   get isUp(): boolean {
@@ -84,22 +77,16 @@ export class ConnectionPool {
   readonly #options: PoolOptions;
   #connections: Connection[];
   /** Replaced channels that still have active calls. */
-  #retired: GrpcChannel[];
-  #next: number;
-  #metadata: Readonly<Record<string, string>>;
-  #waiting: Set<OnChannel>;
+  #retired: GrpcChannel[] = [];
+  #next = 0;
+  #metadata: Readonly<Record<string, string>> = {};
+  #waiting = new Set<OnChannel>();
   #retry: Timer | undefined;
-  #closed: boolean;
+  #closed = false;
 
   constructor(options: PoolOptions, endpoints: readonly Endpoint[]) {
     this.#options = options;
     this.#connections = endpoints.map((endpoint) => new Connection(endpoint));
-    this.#retired = [];
-    this.#next = 0;
-    this.#metadata = {};
-    this.#waiting = new Set();
-    this.#retry = undefined;
-    this.#closed = false;
   }
 
   /** True if the user has limited the size of a response. */

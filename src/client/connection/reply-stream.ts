@@ -153,26 +153,19 @@ export function prepareWithTimeout<T extends object>(
 class ReplyStream implements CallListener {
   readonly #caller: Caller;
   readonly #signal: AbortSignal | undefined;
-  readonly #queue: Uint8Array[];
+  readonly #queue: Uint8Array[] = [];
   readonly #onAbort: () => void;
   #call: GrpcClientCall | undefined;
   #error: EtcdError | undefined;
-  #hasReply: boolean;
-  #ended: boolean;
-  #paused: boolean;
+  #hasReply = false;
+  #ended = false;
+  #paused = false;
   #wake: (() => void) | undefined;
 
   constructor(caller: Caller, signal: AbortSignal | undefined) {
     this.#caller = caller;
     this.#signal = signal;
-    this.#queue = [];
     this.#onAbort = () => this.closeWith(abortedError(signal!));
-    this.#call = undefined;
-    this.#error = undefined;
-    this.#hasReply = false;
-    this.#ended = false;
-    this.#paused = false;
-    this.#wake = undefined;
   }
 
   /** True while the stream waits for its first response. */

@@ -14,13 +14,11 @@ const JITTER_MS = 50;
 export class SuspendAwareClock {
   readonly #clock: Clock;
   /** Wall clock minus monotonic clock, at the last reading. */
-  #leadMs: number;
-  #suspendedMs: number;
+  #leadMs = Number.POSITIVE_INFINITY;
+  #suspendedMs = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
-    this.#leadMs = Number.POSITIVE_INFINITY;
-    this.#suspendedMs = 0;
   }
 
   /** Only the difference between two readings is meaningful. */

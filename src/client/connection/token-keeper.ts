@@ -38,9 +38,6 @@ export class TokenKeeper {
     checkedText("auth.password", credentials.password);
     this.#pool = pool;
     this.#credentials = credentials;
-    this.#token = undefined;
-    this.#issuer = undefined;
-    this.#renewing = undefined;
   }
 
   get isMissing(): boolean {

@@ -56,18 +56,18 @@ export class UnaryCall<Q extends object, R extends object> implements CallListen
   #resolve!: (reply: R) => void;
   #reject!: (error: EtcdError) => void;
   #reply: Uint8Array | undefined;
-  #replies: number;
-  #attempts: number;
-  #renewals: number;
+  #replies = 0;
+  #attempts = 0;
+  #renewals = 0;
   /** The token that the last attempt used. */
   #token: string | undefined;
   /** True if the server rejected the token since the request was last sent. */
-  #isTokenRefused: boolean;
+  #isTokenRefused = false;
   #call: GrpcClientCall | undefined;
   #cancelWait: (() => void) | undefined;
   #timer: Timer | undefined;
   #onAbort: (() => void) | undefined;
-  #done: boolean;
+  #done = false;
 
   constructor(
     caller: CallHost,
@@ -83,18 +83,6 @@ export class UnaryCall<Q extends object, R extends object> implements CallListen
     this.#signal = options.signal;
     const timeoutMs = options.timeoutMs ?? caller.timeoutMs;
     this.#deadlineMs = timeoutMs === undefined ? undefined : caller.clock.now() + checkedNumber("timeoutMs", timeoutMs);
-    this.#pinned = undefined;
-    this.#reply = undefined;
-    this.#replies = 0;
-    this.#attempts = 0;
-    this.#renewals = 0;
-    this.#token = undefined;
-    this.#isTokenRefused = false;
-    this.#call = undefined;
-    this.#cancelWait = undefined;
-    this.#timer = undefined;
-    this.#onAbort = undefined;
-    this.#done = false;
   }
 
   /** Starts the call. Must be called only once. Without a pin, any connection is used. Rejects with EtcdError. */

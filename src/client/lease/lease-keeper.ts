@@ -46,12 +46,12 @@ const METADATA = { hasleader: "true" };
 export class LeaseKeeper implements StreamPolicy, LeaseRenewals {
   readonly #caller: Caller;
   readonly #time: SuspendAwareClock;
-  readonly #leases: Map<bigint, Lease>;
+  readonly #leases = new Map<bigint, Lease>();
   /**
    * Per lease ID, the number of responses still due for a lease that is no longer kept. They must be ignored, because
    * the ID may be in use again when they arrive.
    */
-  readonly #staleResponses: Map<bigint, number>;
+  readonly #staleResponses = new Map<bigint, number>();
   readonly #stream: ReopeningStream;
   /** The channel of the most recent stream. */
   #channel: GrpcChannel | undefined;
@@ -62,21 +62,13 @@ export class LeaseKeeper implements StreamPolicy, LeaseRenewals {
   /** The auth token of the most recent stream. */
   #token: string | undefined;
   /** The number of responses received, over all streams. */
-  #responseCount: number;
+  #responseCount = 0;
   #ticker: Timer | undefined;
 
   constructor(caller: Caller) {
     this.#caller = caller;
     this.#time = new SuspendAwareClock(caller.clock);
-    this.#leases = new Map();
-    this.#staleResponses = new Map();
     this.#stream = new ReopeningStream(caller.clock, this);
-    this.#channel = undefined;
-    this.#probe = undefined;
-    this.#probed = undefined;
-    this.#token = undefined;
-    this.#responseCount = 0;
-    this.#ticker = undefined;
     caller.register(this);
   }
 

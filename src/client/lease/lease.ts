@@ -55,7 +55,7 @@ export class Lease extends EventEmitter<LeaseEventMap> {
   /** The TTL that the server granted, in seconds. */
   readonly ttlSeconds: number;
   readonly #keeper: LeaseRenewals;
-  readonly #lost: AbortController;
+  readonly #lost = new AbortController();
   /** The time until which the lease is certainly alive, in milliseconds on the keeper's clock. */
   #certainUntilMs: number;
   #error: EtcdError | undefined;
@@ -63,12 +63,12 @@ export class Lease extends EventEmitter<LeaseEventMap> {
   /** @internal When the next renewal is due, on the keeper's clock. */
   renewAtMs: number;
   /** @internal The send times of the keep-alives that have no response yet, on the keeper's clock, oldest first. */
-  renewalsSentMs: number[];
+  renewalsSentMs: number[] = [];
   /**
    * @internal The lease's keys in lock and election queues. They are indexed with their namespace prefix, because a
    * lease may be used in several namespaces.
    */
-  readonly places: Map<string, Place>;
+  readonly places: Map<string, Place> = new Map();
   /**
    * @internal Resolves when the pending deletions of this lease's queue keys have settled. A new lock or campaign call
    * waits for it. Otherwise the call could reuse a key that is about to be deleted.
@@ -78,11 +78,11 @@ export class Lease extends EventEmitter<LeaseEventMap> {
    * @internal Callbacks of the locks and leaderships held on this lease. They run when the lease becomes uncertain or
    * ends.
    */
-  readonly holders: Set<() => void>;
+  readonly holders: Set<() => void> = new Set();
   /** Callbacks to run after each renewal, by lock or election key. Each is dropped once its `untilMs` has passed. */
-  readonly #renewalCallbacks: Map<string, { readonly callback: () => void; readonly untilMs: number }>;
+  readonly #renewalCallbacks = new Map<string, { readonly callback: () => void; readonly untilMs: number }>();
   /** @internal True if the lease ended only locally. The cluster keeps it and its keys until the TTL passes. */
-  isReleased: boolean;
+  isReleased = false;
 
   /**
    * Use `client.lease()`.
@@ -93,20 +93,12 @@ export class Lease extends EventEmitter<LeaseEventMap> {
     this.id = id;
     this.ttlSeconds = ttlSeconds;
     this.#keeper = keeper;
-    this.#lost = new AbortController();
     // Any number of calls may listen on one lease's signal, and Node would warn of a leak above ten listeners.
     setMaxListeners(0, this.#lost.signal);
     // If the start of the TTL is unknown, the lease is uncertain until the first response.
     this.#certainUntilMs = startMs === undefined ? Number.NEGATIVE_INFINITY : startMs + ttlSeconds * 1000;
-    this.#error = undefined;
     this.#reportedUncertain = startMs === undefined;
     this.renewAtMs = startMs === undefined ? Number.NEGATIVE_INFINITY : startMs + (ttlSeconds * 1000) / 3;
-    this.renewalsSentMs = [];
-    this.places = new Map();
-    this.leaving = undefined;
-    this.holders = new Set();
-    this.#renewalCallbacks = new Map();
-    this.isReleased = false;
   }
 
   /** @internal The send time of the oldest keep-alive that has no response yet. */

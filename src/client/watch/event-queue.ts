@@ -19,26 +19,19 @@ export interface EventSupply {
 export class EventQueue {
   readonly #eventsMax: number;
   readonly #supply: EventSupply;
-  #events: WatchEvent[];
+  #events: WatchEvent[] = [];
   /** The index of the first unread event. */
-  #start: number;
-  #readers: Reader[];
-  #isRead: boolean;
-  #isPaused: boolean;
-  #isEnded: boolean;
+  #start = 0;
+  #readers: Reader[] = [];
+  #isRead = false;
+  #isPaused = false;
+  #isEnded = false;
   /** The error that ended the watch, kept until a reader has received it. */
   #error: EtcdError | undefined;
 
   constructor(eventsMax: number, supply: EventSupply) {
     this.#eventsMax = eventsMax;
     this.#supply = supply;
-    this.#events = [];
-    this.#start = 0;
-    this.#readers = [];
-    this.#isRead = false;
-    this.#isPaused = false;
-    this.#isEnded = false;
-    this.#error = undefined;
   }
 
   /** True once `next()` has been called. */

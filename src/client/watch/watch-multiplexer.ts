@@ -31,27 +31,20 @@ const ABANDONED_MAX = 1024;
 
 export class WatchMultiplexer<Watch> {
   readonly #sender: WatchRequestSender<Watch>;
-  readonly #watches: Set<Watch>;
+  readonly #watches = new Set<Watch>();
   /** Watches whose create request has not been sent yet. */
-  #queued: Set<Watch>;
+  #queued = new Set<Watch>();
   /** Watches that await their create response, by requested ID, oldest first. Includes removed watches. */
-  #pending: Map<number, Watch>;
+  #pending = new Map<number, Watch>();
   /** Watches that the server has created on the current stream, by the ID in its response. */
-  #running: Map<number, Watch>;
-  #runningIds: Map<Watch, number>;
+  #running = new Map<number, Watch>();
+  #runningIds = new Map<Watch, number>();
   /** True if the last successful create response on this stream had the requested ID. */
-  #serverKeepsIds: boolean;
-  #nextId: number;
+  #serverKeepsIds = false;
+  #nextId = 1;
 
   constructor(sender: WatchRequestSender<Watch>) {
     this.#sender = sender;
-    this.#watches = new Set();
-    this.#queued = new Set();
-    this.#pending = new Map();
-    this.#running = new Map();
-    this.#runningIds = new Map();
-    this.#serverKeepsIds = false;
-    this.#nextId = 1;
   }
 
   /** All watches, in any state. */

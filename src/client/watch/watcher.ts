@@ -47,15 +47,15 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
   readonly #onAbort: (() => void) | undefined;
   readonly #position: WatchPosition;
   /** The header of the last response that had events. */
-  #header: Header;
+  #header: Header = NO_HEADER;
   /** True once events are emitted to listeners. Until there is a listener or a reader, events are queued. */
-  #emits: boolean;
+  #emits = false;
   /** The store's revision when the server created the watch. */
-  #createdRevision: number;
+  #createdRevision = 0;
   #fragments: Event[] | undefined;
-  #established: PromiseWithResolvers<number>;
+  #established: PromiseWithResolvers<number> = Promise.withResolvers();
   /** True once {@link established} has been accessed. */
-  #isAwaited: boolean;
+  #isAwaited = false;
   /** The error that ended the watch, if any. */
   #error: EtcdError | undefined;
 
@@ -74,13 +74,6 @@ export class Watcher extends EventEmitter<WatcherEventMap> implements AsyncItera
       resume: () => carrier.add(this),
     });
     this.#position = new WatchPosition(this.#request.key!, options.startRevision ?? 0);
-    this.#header = NO_HEADER;
-    this.#emits = false;
-    this.#createdRevision = 0;
-    this.#fragments = undefined;
-    this.#established = Promise.withResolvers();
-    this.#isAwaited = false;
-    this.#error = undefined;
     // Awaiting `established` is optional, so its rejection must not count as unhandled.
     this.#established.promise.catch(() => undefined);
     const { signal } = options;

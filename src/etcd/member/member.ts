@@ -54,7 +54,7 @@ export class Member implements MemberHost {
   readonly memberId: bigint;
   readonly clusterId: bigint;
   readonly clock: Clock;
-  readonly leaseClock: LeaseClock;
+  readonly leaseClock: LeaseClock = new LeaseClock();
   readonly random: Random;
   readonly logger: Logger;
   readonly metrics: MemberMetrics;
@@ -75,24 +75,24 @@ export class Member implements MemberHost {
   readonly versions: VersionKeeper;
   readonly features: Features;
   readonly peers: PeerTransport;
-  readonly onLeaderChange: TransientSet<() => void>;
-  readonly onApplied: Set<(index: number) => void>;
-  readonly onAuthChange: Set<() => void>;
+  readonly onLeaderChange: TransientSet<() => void> = new TransientSet();
+  readonly onApplied: Set<(index: number) => void> = new Set();
+  readonly onAuthChange: Set<() => void> = new Set();
   /** See {@link MemberParts.mayRestart}. */
   readonly mayRestart: boolean;
-  readonly #ready: PromiseWithResolvers<void>;
+  readonly #ready: PromiseWithResolvers<void> = Promise.withResolvers<void>();
   readonly #parts: MemberParts;
   readonly #events: StoreEvents;
   readonly #apply: ApplyPipeline;
   #state: MemberState;
   #isRemoved = false;
-  #published: boolean;
-  #stopping: boolean;
+  #published = false;
+  #stopping = false;
   /**
    * True if the member has stopped by itself or has failed during shutdown. Its in-memory state is then not trusted, so
    * the key index is not saved.
    */
-  #hasEnded: boolean;
+  #hasEnded = false;
 
   /**
    * `database` is separate from `parts` because the member keeps `parts`, and the database's key index must be freed
@@ -106,7 +106,6 @@ export class Member implements MemberHost {
     this.memberId = memberId;
     this.clusterId = clusterId;
     this.clock = clock;
-    this.leaseClock = new LeaseClock();
     this.random = random;
     this.logger = logger;
     this.features = new Features(logger);
@@ -117,14 +116,7 @@ export class Member implements MemberHost {
     this.slowness = new SlownessLog({ ...parts, waits: parts.metrics.waits, roundTripMs });
     this.slowRequests = new SlowRequests({ ...parts, slowness: this.slowness });
     this.header = new ResponseHeaderEncoder({ clusterId, memberId }, database.consistent.term);
-    this.onLeaderChange = new TransientSet();
-    this.onApplied = new Set();
-    this.onAuthChange = new Set();
     this.damage = new MemberDamage(this);
-    this.#ready = Promise.withResolvers<void>();
-    this.#published = false;
-    this.#stopping = false;
-    this.#hasEnded = false;
 
     // The replicated state and its watchers.
     this.clientMemory = new ClientMemory(UNLIMITED, this);

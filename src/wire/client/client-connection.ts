@@ -43,14 +43,14 @@ export class ClientConnection extends Http2Connection implements ClientCallCarri
   readonly account: undefined = undefined;
   readonly deadlines: Deadlines;
   /** Memory for copies of received messages that fit in one frame. It is a slab: many copies share one allocation. */
-  readonly messageMemory: ByteSlab;
+  readonly messageMemory: ByteSlab = new ByteSlab();
   /** The reason why the connection closed. Undefined while it is open. */
   failure: string | undefined;
   /**
    * True once no new calls are accepted: the server sent GOAWAY, the stream IDs are used up, or the owner is closing
    * the connection.
    */
-  draining: boolean;
+  draining = false;
   /**
    * The keepalive options for the next connection to this server. The interval doubles after a "too_many_pings" GOAWAY
    * (gRFC A8).
@@ -58,7 +58,7 @@ export class ClientConnection extends Http2Connection implements ClientCallCarri
   nextKeepalive: KeepaliveOptions;
   /** When the server last refused a call, on the monotonic clock. */
   refusedAtMs: number | undefined;
-  readonly #heads: HeadCache<ResponseHead>;
+  readonly #heads = new HeadCache<ResponseHead>(new Interned(), (fields) => new ResponseHead(fields));
   readonly #events: ClientConnectionEvents;
   readonly #pinger: Pinger;
   readonly #permitWithoutStream: boolean;
@@ -66,15 +66,15 @@ export class ClientConnection extends Http2Connection implements ClientCallCarri
    * Calls that wait because of the server's limit on concurrent streams, or the socket's back-pressure. A Set, because
    * thousands may be cancelled at once.
    */
-  readonly #waiting: Set<GrpcClientCall>;
+  readonly #waiting = new Set<GrpcClientCall>();
   /**
    * A reversed copy of `#waiting`, so that `pop()` yields the oldest call. It may contain cancelled calls. Taking the
    * Set's own first element is slow, because V8 skips over all deleted entries: 5 us for 10,000.
    */
-  #nextToOpen: GrpcClientCall[];
-  #willOpenWaiting: boolean;
-  #nextStreamId: number;
-  #ready: boolean;
+  #nextToOpen: GrpcClientCall[] = [];
+  #willOpenWaiting = false;
+  #nextStreamId = 1;
+  #ready = false;
   /** The text of a received GOAWAY with an error code, which explains the close that follows. */
   #goAwayError: string | undefined;
 
@@ -86,21 +86,10 @@ export class ClientConnection extends Http2Connection implements ClientCallCarri
   ) {
     super(options);
     this.deadlines = deadlines;
-    this.messageMemory = new ByteSlab();
-    this.failure = undefined;
-    this.draining = false;
     this.nextKeepalive = keepalive;
-    this.refusedAtMs = undefined;
-    this.#heads = new HeadCache(new Interned(), (fields) => new ResponseHead(fields));
     this.#events = events;
     this.#pinger = new Pinger(options.clock, this, keepalive);
     this.#permitWithoutStream = keepalive.permitWithoutStream;
-    this.#waiting = new Set();
-    this.#nextToOpen = [];
-    this.#willOpenWaiting = false;
-    this.#nextStreamId = 1;
-    this.#ready = false;
-    this.#goAwayError = undefined;
     const { limits } = options;
     this.output.append(CONNECTION_PREFACE);
     this.output.append(

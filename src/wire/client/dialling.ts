@@ -64,16 +64,13 @@ export class Dialling {
   readonly #options: DialOptions;
   #socket: Socket | undefined;
   readonly #timer: Timer;
-  readonly #outcome: PromiseWithResolvers<ClientConnection>;
-  #isOver: boolean;
+  readonly #outcome: PromiseWithResolvers<ClientConnection> = Promise.withResolvers();
+  #isOver = false;
 
   constructor(options: DialOptions) {
     const { address, clock, proxy } = options;
     this.#options = options;
-    this.#socket = undefined;
     this.#timer = clock.setTimer(options.dialTimeoutMs ?? GRPC_DIAL_TIMEOUT_MS, () => this.#fail("dial timed out"));
-    this.#outcome = Promise.withResolvers();
-    this.#isOver = false;
     if (proxy === undefined || "socketPath" in address) {
       this.#connect();
       return;

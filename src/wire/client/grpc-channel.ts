@@ -44,7 +44,7 @@ export class GrpcChannel {
   readonly #userAgent: string;
   #metadata: Readonly<Record<string, string>>;
   /** Cache of pre-encoded request headers, keyed by path and per-call metadata. */
-  #heads: Map<string, PreparedBlock>;
+  #heads = new Map<string, PreparedBlock>();
 
   private constructor(connection: ClientConnection, options: ChannelOptions) {
     this.#connection = connection;
@@ -53,7 +53,6 @@ export class GrpcChannel {
     this.#authority = options.authority ?? authorityOf(options.address);
     this.#userAgent = options.userAgent ?? "etcd-ts";
     this.#metadata = options.metadata ?? {};
-    this.#heads = new Map();
   }
 
   /** Dials; resolves once the server has shown that it speaks HTTP/2. Rejects with {@link GrpcError} Unavailable. */
@@ -193,13 +192,11 @@ class UnaryListener implements CallListener {
   readonly #onReply: (reply: Uint8Array) => void;
   readonly #onError: (error: GrpcError) => void;
   #reply: Uint8Array | undefined;
-  #replies: number;
+  #replies = 0;
 
   constructor(onReply: (reply: Uint8Array) => void, onError: (error: GrpcError) => void) {
     this.#onReply = onReply;
     this.#onError = onError;
-    this.#reply = undefined;
-    this.#replies = 0;
   }
 
   onMessage(message: Uint8Array): void {

@@ -67,7 +67,7 @@ export interface ClientCallCarrier extends StreamCarrier {
 
 export class GrpcClientCall extends Http2Stream implements MessageSink, DeadlineEntry {
   deadlineMs: number | undefined;
-  deadlineSlot: number;
+  deadlineSlot = -1;
   deadlinePrevious: DeadlineEntry | undefined;
   deadlineNext: DeadlineEntry | undefined;
   /**
@@ -81,29 +81,19 @@ export class GrpcClientCall extends Http2Stream implements MessageSink, Deadline
   readonly #timeout: string | undefined;
   #reader: MessageReader | undefined;
   #replyHead: ResponseHead | undefined;
-  #opened: boolean;
-  #halfClosed: boolean;
-  #finished: boolean;
-  #wantsDrain: boolean;
+  #opened = false;
+  #halfClosed = false;
+  #finished = false;
+  #wantsDrain = false;
   #windowBytes: number;
 
   constructor(client: ClientCallCarrier, head: PreparedBlock, timeout: string | undefined, listener: CallListener) {
     super(client, 0);
-    this.deadlineMs = undefined;
-    this.deadlineSlot = -1;
-    this.deadlinePrevious = undefined;
-    this.deadlineNext = undefined;
     this.messageBytesMax = client.limits.messageBytesMax;
     this.#client = client;
     this.#listener = listener;
     this.#head = head;
     this.#timeout = timeout;
-    this.#reader = undefined;
-    this.#replyHead = undefined;
-    this.#opened = false;
-    this.#halfClosed = false;
-    this.#finished = false;
-    this.#wantsDrain = false;
     this.#windowBytes = client.limits.streamWindowBytes;
   }
 

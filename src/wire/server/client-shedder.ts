@@ -103,40 +103,30 @@ interface ShedderParts {
 
 export class ClientShedder {
   /** True while clients are sent away. It is all that a call checks on a healthy member. */
-  isOn: boolean;
+  isOn = false;
   /** True while the member sets its other work aside for the tests, so that a second round trip is quick. */
-  isHurried: boolean;
+  isHurried = false;
   /** The calls that were refused before they began. */
-  refusedCalls: number;
+  refusedCalls = 0;
   /** The connections of the transport that serves gRPC. */
-  connections: Iterable<SheddableConnection>;
+  connections: Iterable<SheddableConnection> = [];
   readonly #clock: Clock;
   readonly #moveWatches: ShedderParts["moveWatches"];
   readonly #dials: HeldDials;
-  readonly #clients: Map<SheddableConnection, Client>;
+  readonly #clients = new Map<SheddableConnection, Client>();
   /** Each connection's `stays`, which outlasts a period of shedding. */
-  readonly #stays: WeakMap<SheddableConnection, number>;
+  readonly #stays = new WeakMap<SheddableConnection, number>();
   /** By method and checksum, for all connections: a client may have two endpoints that lead to this member. */
-  readonly #refused: Map<string, { readonly refusal: Refusal; readonly client: Client; untilMs: number }>;
+  readonly #refused = new Map<string, { readonly refusal: Refusal; readonly client: Client; untilMs: number }>();
   /** The connections whose watches are moved at the end of this turn. */
-  #moving: Map<ConnectionInfo, MovableClient>;
+  #moving = new Map<ConnectionInfo, MovableClient>();
   #sweeper: Timer | undefined;
-  #isClosed: boolean;
+  #isClosed = false;
 
   constructor(clock: Clock, { moveWatches, shortestTtlSeconds }: ShedderParts) {
-    this.isOn = false;
-    this.isHurried = false;
-    this.refusedCalls = 0;
-    this.connections = [];
     this.#clock = clock;
     this.#moveWatches = moveWatches;
     this.#dials = new HeldDials(clock, shortestTtlSeconds);
-    this.#clients = new Map();
-    this.#stays = new WeakMap();
-    this.#refused = new Map();
-    this.#moving = new Map();
-    this.#sweeper = undefined;
-    this.#isClosed = false;
   }
 
   start(): void {

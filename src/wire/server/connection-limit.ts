@@ -16,10 +16,10 @@ export class ConnectionLimit {
   readonly #metrics: TransportMetrics;
   readonly #clock: Clock;
   readonly #logger: Logger;
-  readonly #servers: Server[];
+  readonly #servers: Server[] = [];
   readonly #sockets: ReadonlySet<Socket>;
-  #isFull: boolean;
-  #refusalLogMutedUntilMs: number;
+  #isFull = false;
+  #refusalLogMutedUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(
     connectionsMax: number,
@@ -30,10 +30,7 @@ export class ConnectionLimit {
     this.#metrics = metrics;
     this.#clock = dependencies.clock;
     this.#logger = dependencies.logger;
-    this.#servers = [];
     this.#sockets = dependencies.sockets;
-    this.#isFull = false;
-    this.#refusalLogMutedUntilMs = Number.NEGATIVE_INFINITY;
   }
 
   /** Puts `server` under the limit. Call this before the server starts listening. */

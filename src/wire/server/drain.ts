@@ -25,12 +25,11 @@ export class Drain {
   readonly #connection: DrainedConnection;
   readonly #timer: Timer;
   /** The highest stream ID that is still accepted. */
-  #acceptMax: number;
+  #acceptMax: number = STREAM_ID_MAX;
 
   /** Sends the first GOAWAY. */
   constructor(clock: Clock, connection: DrainedConnection) {
     this.#connection = connection;
-    this.#acceptMax = STREAM_ID_MAX;
     connection.writeFrame(goAwayFrame(STREAM_ID_MAX, Http2ErrorCode.NoError, NO_DEBUG));
     connection.writeFrame(pingFrame(PING, false));
     this.#timer = clock.setTimer(PING_TIMEOUT_MS, () => this.#sendLast());

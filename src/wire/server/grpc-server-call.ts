@@ -26,10 +26,10 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
   onMessage: ((message: Uint8Array) => void) | undefined;
   onHalfClose: (() => void) | undefined;
   deadlineMs: number | undefined;
-  deadlineSlot: number;
+  deadlineSlot = -1;
   deadlinePrevious: DeadlineEntry | undefined;
   deadlineNext: DeadlineEntry | undefined;
-  receivingPaused: boolean;
+  receivingPaused = false;
   #reader: MessageReader | undefined;
   /** The request message of a unary call, kept until END_STREAM arrives. */
   #request: Uint8Array | undefined;
@@ -37,38 +37,21 @@ export class GrpcServerCall extends GrpcServerReply implements ServerCall, Messa
    * True if the unary request may be deferred for fairness (request-turns.ts): it is not small, and it was either
    * compressed or did not arrive whole in the call's last frame.
    */
-  #takesTurn: boolean;
+  #takesTurn = false;
   #cancelTurn: (() => void) | undefined;
   /** For a server-streaming call: true once its single request message has arrived. */
-  #requestSeen: boolean;
+  #requestSeen = false;
   /** The queue of pending messages. It is created for the first message that is compressed or deferred. */
   #inflates: InflateQueue | undefined;
-  #halfClosed: boolean;
-  #endCounted: boolean;
+  #halfClosed = false;
+  #endCounted = false;
   /** This call's share of the connection's buffered request bytes. */
-  #gathered: number;
+  #gathered = 0;
   /** The part of this call's buffered bytes that no handler has seen yet. */
-  #arriving: number;
+  #arriving = 0;
 
   constructor(server: ServerCallCarrier, id: number, head: RequestHead) {
     super(server, id, head);
-    this.onMessage = undefined;
-    this.onHalfClose = undefined;
-    this.deadlineMs = undefined;
-    this.deadlineSlot = -1;
-    this.deadlinePrevious = undefined;
-    this.deadlineNext = undefined;
-    this.#reader = undefined;
-    this.#request = undefined;
-    this.#takesTurn = false;
-    this.#cancelTurn = undefined;
-    this.#requestSeen = false;
-    this.#inflates = undefined;
-    this.receivingPaused = false;
-    this.#halfClosed = false;
-    this.#endCounted = false;
-    this.#gathered = 0;
-    this.#arriving = 0;
   }
 
   get waitingBytes(): number {

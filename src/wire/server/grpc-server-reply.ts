@@ -63,40 +63,26 @@ export abstract class GrpcServerReply extends Http2Stream {
   onFinish: (() => void) | undefined;
   onDrain: (() => void) | undefined;
   /** True once the call has finished, for any reason. */
-  finished: boolean;
-  cancelled: boolean;
+  finished = false;
+  cancelled = false;
   span: Span | undefined;
   meter: CallMeter | undefined;
-  #headersSent: boolean;
-  #wantsDrain: boolean;
+  #headersSent = false;
+  #wantsDrain = false;
   /** Remaining bytes of the message that `beginMessage` started. */
-  #messageLeft: number;
+  #messageLeft = 0;
   #extraHeaders: string[] | undefined;
   /** The trailers that end the call. Undefined means status OK. */
   #trailers: string[] | undefined;
   #lent: LentMemory | undefined;
   /** True while this stream's watch events are held back because the client is overloaded (fan-out-pace.ts). */
-  #isHeld: boolean;
+  #isHeld = false;
   readonly #startedMs: number;
 
   constructor(server: ServerCallCarrier, id: number, head: RequestHead) {
     super(server, id);
     this.server = server;
     this.head = head;
-    this.onCancel = undefined;
-    this.onFinish = undefined;
-    this.onDrain = undefined;
-    this.finished = false;
-    this.cancelled = false;
-    this.span = undefined;
-    this.meter = undefined;
-    this.#headersSent = false;
-    this.#wantsDrain = false;
-    this.#messageLeft = 0;
-    this.#extraHeaders = undefined;
-    this.#trailers = undefined;
-    this.#lent = undefined;
-    this.#isHeld = false;
     this.#startedMs = server.context.metrics.measuresHandling ? server.clock.now() : 0;
   }
 

@@ -29,17 +29,14 @@ export class Guests {
   readonly #clock: Clock;
   readonly #bound: { readonly lastingBytesMax: number };
   /** The current guests, oldest first. */
-  readonly #guests: Set<Guest>;
+  readonly #guests = new Set<Guest>();
   /** The reconnects expected from gRPC clients that were just disconnected. */
-  #redials: { readonly host: string; readonly untilMs: number }[];
-  #bytes: number;
+  #redials: { readonly host: string; readonly untilMs: number }[] = [];
+  #bytes = 0;
 
   constructor(clock: Clock, bound: { readonly lastingBytesMax: number }) {
     this.#clock = clock;
     this.#bound = bound;
-    this.#guests = new Set();
-    this.#redials = [];
-    this.#bytes = 0;
   }
 
   get #reserveBytes(): number {

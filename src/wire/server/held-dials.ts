@@ -55,15 +55,13 @@ interface Tickets {
 export class HeldDials {
   readonly #clock: Clock;
   readonly #shortestTtlSeconds: () => number;
-  readonly #tickets: Map<string, Tickets>;
+  readonly #tickets = new Map<string, Tickets>();
   /** Each function serves one held connection. */
-  readonly #held: Set<() => void>;
+  readonly #held = new Set<() => void>();
 
   constructor(clock: Clock, shortestTtlSeconds: () => number) {
     this.#clock = clock;
     this.#shortestTtlSeconds = shortestTtlSeconds;
-    this.#tickets = new Map();
-    this.#held = new Set();
   }
 
   /** Expects one redial from this host. */

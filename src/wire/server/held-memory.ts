@@ -53,22 +53,16 @@ export class HeldMemory {
   #charges: TransientMap<Http2Stream, Charge> | undefined;
   #replies: UnsentReplies | undefined;
   /** `#streams` counts the open client-streaming calls, and `#calls` all other open calls. */
-  #streams: number;
-  #calls: number;
-  #gatheredBytes: number;
-  #bufferedBytes: number;
+  #streams = 0;
+  #calls = 0;
+  #gatheredBytes = 0;
+  #bufferedBytes = 0;
 
   constructor(account: MemoryAccount, limits: TransportLimits, clock: Clock, replyTurns: TurnBudget) {
     this.#account = account;
     this.#limits = limits;
     this.#clock = clock;
     this.#replyTurns = replyTurns;
-    this.#charges = undefined;
-    this.#replies = undefined;
-    this.#streams = 0;
-    this.#calls = 0;
-    this.#gatheredBytes = 0;
-    this.#bufferedBytes = 0;
   }
 
   opened(head: RequestHead): void {

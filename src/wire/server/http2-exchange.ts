@@ -43,24 +43,24 @@ export class Http2Exchange extends Http2Stream implements HttpExchange {
   readonly method: string;
   path: string;
   readonly query: string;
-  readonly httpVersion: "2";
+  readonly httpVersion: "2" = "2";
   readonly connection: ConnectionInfo;
-  commonHeaders: Readonly<Record<string, string>>;
-  cancelled: boolean;
+  commonHeaders: Readonly<Record<string, string>> = {};
+  cancelled = false;
   onCancel: (() => void) | undefined;
   readonly #server: ExchangeCarrier;
   readonly #head: RequestHead;
   readonly #handler: HttpHandler | undefined;
   readonly #body: RequestBody;
-  #receivedBytes: number;
+  #receivedBytes = 0;
   /** Size of this request's large header list, counted in the connection's buffered request bytes. */
-  #gathered: number;
+  #gathered = 0;
   /** Bytes of the request body that the handler has not read yet. */
-  #untakenBytes: number;
-  #started: boolean;
-  #finished: boolean;
+  #untakenBytes = 0;
+  #started = false;
+  #finished = false;
   #cancelTurn: (() => void) | undefined;
-  #writers: { readonly resolve: () => void; readonly reject: (error: Error) => void }[];
+  #writers: { readonly resolve: () => void; readonly reject: (error: Error) => void }[] = [];
 
   constructor(
     server: ExchangeCarrier,
@@ -74,11 +74,7 @@ export class Http2Exchange extends Http2Stream implements HttpExchange {
     this.method = head.method;
     this.path = path;
     this.query = query;
-    this.httpVersion = "2";
     this.connection = info;
-    this.commonHeaders = {};
-    this.cancelled = false;
-    this.onCancel = undefined;
     this.#server = server;
     this.#head = head;
     this.#handler = handler;
@@ -86,13 +82,6 @@ export class Http2Exchange extends Http2Stream implements HttpExchange {
       this.#countUntaken(-bytes);
       this.credit(bytes);
     });
-    this.#receivedBytes = 0;
-    this.#gathered = 0;
-    this.#untakenBytes = 0;
-    this.#started = false;
-    this.#finished = false;
-    this.#cancelTurn = undefined;
-    this.#writers = [];
   }
 
   open(): void {

@@ -73,16 +73,16 @@ export class IncomingSockets {
   readonly #metrics: TransportMetrics;
   readonly #memory: ClientMemory | undefined;
   readonly #guests: Guests;
-  readonly #guestsBySocket: WeakMap<Socket, Guest>;
+  readonly #guestsBySocket = new WeakMap<Socket, Guest>();
   readonly #taker: SocketTaker;
   readonly #connectionLimit: ConnectionLimit;
-  readonly #servers: Server[];
-  readonly #tlsListeners: TlsListener[];
+  readonly #servers: Server[] = [];
+  readonly #tlsListeners: TlsListener[] = [];
   /** All open sockets, including those that were passed on to the HTTP/1.1 or HTTP/2 code. */
-  readonly #sockets: Set<Socket>;
+  readonly #sockets = new Set<Socket>();
   readonly #sniffer: ProtocolSniffer;
   readonly #handshakes: HandshakeQueue;
-  #isClosing: boolean;
+  #isClosing = false;
   #onAllClosed: (() => void) | undefined;
 
   constructor(options: IncomingSocketsOptions, taker: SocketTaker) {
@@ -92,20 +92,14 @@ export class IncomingSockets {
     this.#metrics = metrics;
     this.#memory = options.memory;
     this.#guests = new Guests(clock, options.memory ?? UNLIMITED);
-    this.#guestsBySocket = new WeakMap();
     this.#taker = taker;
-    this.#sockets = new Set();
     this.#connectionLimit = new ConnectionLimit(limits.connectionsMax, metrics, {
       clock,
       logger,
       sockets: this.#sockets,
     });
-    this.#servers = [];
-    this.#tlsListeners = [];
     this.#sniffer = new ProtocolSniffer(clock, Math.min(limits.handshakeTimeoutMs, limits.http1HeaderTimeoutMs));
     this.#handshakes = new HandshakeQueue(clock);
-    this.#isClosing = false;
-    this.#onAllClosed = undefined;
   }
 
   get isClosing(): boolean {
@@ -309,15 +303,13 @@ function ignoreError(): void {
  */
 export class HandshakeQueue {
   readonly #clock: Clock;
-  readonly #waiting: (() => void)[];
+  readonly #waiting: (() => void)[] = [];
   readonly #budget: TurnBudget;
-  #isRunning: boolean;
+  #isRunning = false;
 
   constructor(clock: Clock) {
     this.#clock = clock;
-    this.#waiting = [];
     this.#budget = new TurnBudget(clock);
-    this.#isRunning = false;
   }
 
   /** Queues a handshake. `begin` must pass a socket, whose first bytes have been read, to a TLS server. */

@@ -25,7 +25,7 @@ export class PingReplies {
   /** The PING whose acknowledgement is being delayed, if any. */
   readonly #held: HeldPing;
   /** The connection's total of sent bytes at the time of the last acknowledgement. */
-  #acknowledgedAtBytes: number;
+  #acknowledgedAtBytes = 0;
 
   /**
    * Without `keepalive`, no minimum PING interval is enforced. The connection's rate limit on control frames still
@@ -35,7 +35,6 @@ export class PingReplies {
     this.#connection = connection;
     this.#enforcer = keepalive === undefined ? undefined : new PingEnforcer(keepalive);
     this.#held = new HeldPing(heldPings, (opaque) => this.#acknowledge(opaque));
-    this.#acknowledgedAtBytes = 0;
   }
 
   /** Handles a received PING. Returns false if the client has sent too many. */

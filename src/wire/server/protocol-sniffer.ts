@@ -9,7 +9,7 @@ export class ProtocolSniffer {
   readonly #clock: Clock;
   readonly #timeoutMs: number;
   /** The deadline of each waiting socket, earliest first. */
-  readonly #sockets: Map<Socket, number>;
+  readonly #sockets = new Map<Socket, number>();
   /**
    * One timer for the earliest deadline, even if that socket's protocol has been identified since. Most sockets are
    * identified within a millisecond, so a timer per socket would cost more than the sniffing itself.
@@ -19,8 +19,6 @@ export class ProtocolSniffer {
   constructor(clock: Clock, timeoutMs: number) {
     this.#clock = clock;
     this.#timeoutMs = timeoutMs;
-    this.#sockets = new Map();
-    this.#timer = undefined;
   }
 
   /**

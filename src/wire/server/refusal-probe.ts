@@ -29,15 +29,9 @@ export interface Refusal {
 }
 
 export class RefusalProbe {
-  #refusals: Refusal[];
-  #pingsSent: number;
-  #pingsAcknowledged: number;
-
-  constructor() {
-    this.#refusals = [];
-    this.#pingsSent = 0;
-    this.#pingsAcknowledged = 0;
-  }
+  #refusals: Refusal[] = [];
+  #pingsSent = 0;
+  #pingsAcknowledged = 0;
 
   /**
    * Records a refusal, on which the owner sets `hasReturned`. Returns undefined if the call must be served instead.

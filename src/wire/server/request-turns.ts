@@ -22,21 +22,16 @@ const PAUSE_MS_MAX = 1000;
 /** Shared by all connections of a transport. */
 export class RequestTurns {
   readonly #clock: Clock;
-  readonly #waiting: FairQueue<() => void>;
+  readonly #waiting = new FairQueue<() => void>();
   /** Time spent on requests since the last pause. */
-  #spentMs: number;
+  #spentMs = 0;
   /** True while a request is being handled, and during a pause. */
-  #isBusy: boolean;
+  #isBusy = false;
   #pauseTimer: Timer | undefined;
-  #isStopped: boolean;
+  #isStopped = false;
 
   constructor(clock: Clock) {
     this.#clock = clock;
-    this.#waiting = new FairQueue();
-    this.#spentMs = 0;
-    this.#isBusy = false;
-    this.#pauseTimer = undefined;
-    this.#isStopped = false;
   }
 
   /**

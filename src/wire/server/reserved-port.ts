@@ -31,15 +31,12 @@ export class ReservedPort {
   /** The caller must call `listen()` on this server. */
   readonly server: Server;
   /** Each waiting socket, with a function that stops reading it and pushes the bytes read back onto its stream. */
-  readonly #waiting: Map<Socket, () => void>;
+  readonly #waiting = new Map<Socket, () => void>();
   #waitLimit: Timer | undefined;
   #diversion: Diversion | undefined;
   #mayWait: WaitingRules["mayWait"];
 
   constructor({ connectionsMax, mayWait }: WaitingRules) {
-    this.#waiting = new Map();
-    this.#waitLimit = undefined;
-    this.#diversion = undefined;
     this.#mayWait = mayWait;
     this.server = createServer({ noDelay: true }, (socket) => this.#hold(socket));
     this.server.maxConnections = connectionsMax;

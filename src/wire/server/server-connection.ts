@@ -48,13 +48,13 @@ export class ServerConnection
   readonly #pinger: Pinger;
   readonly #resets: FloodBudget;
   readonly #onGone: (connection: ServerConnection) => void;
-  #prefaceSeen: number;
-  #lastStreamId: number;
+  #prefaceSeen = 0;
+  #lastStreamId = 0;
   /**
    * The highest stream ID that the client skipped. All client IDs above it, up to `#lastStreamId`, were used (RFC 9113
    * section 5.1.1).
    */
-  #lastSkippedId: number;
+  #lastSkippedId = 0;
   /** Set once graceful shutdown has started. */
   #drain: Drain | undefined;
   #pace: FanOutPace | undefined;
@@ -84,11 +84,6 @@ export class ServerConnection
     this.#pinger = new Pinger(clock, this, context.keepalive);
     this.#resets = new FloodBudget(clock, limits.resetBurst, limits.resetsPerSecond);
     this.#onGone = onGone;
-    this.#prefaceSeen = 0;
-    this.#lastStreamId = 0;
-    this.#lastSkippedId = 0;
-    this.#drain = undefined;
-    this.#pace = undefined;
     this.output.append(context.preface);
     this.attach(options.input);
     this.queueFlush();

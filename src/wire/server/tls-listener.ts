@@ -32,14 +32,13 @@ export class TlsListener {
   readonly #owner: TlsListenerOwner;
   readonly #context: TlsContext;
   /** Connections whose handshake has not completed. */
-  readonly #unsecured: Set<Socket>;
+  readonly #unsecured = new Set<Socket>();
 
   /** `socketOptions` are options of `net.createServer`. Throws if the certificate files cannot be loaded. */
   constructor(tls: ListenerTls, owner: TlsListenerOwner, handshakeTimeoutMs: number, socketOptions: object) {
     this.#tls = tls;
     this.#owner = owner;
     this.#context = new TlsContext(tls);
-    this.#unsecured = new Set();
     this.server = createServer({
       ...this.#context.material,
       requestCert: tls.requestCert ?? false,

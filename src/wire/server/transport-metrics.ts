@@ -12,16 +12,16 @@ export class MethodStats {
   readonly path: string;
   readonly service: string;
   readonly method: string;
-  started: number;
+  started = 0;
   /** The number of finished calls, indexed by gRPC status code. */
   readonly handledByCode: number[];
-  messagesReceived: number;
-  messagesSent: number;
+  messagesReceived = 0;
+  messagesSent = 0;
   /**
    * Sum and histogram of handling times, recorded only with `measuresHandling`. The buckets are cumulative, with the
    * bounds in {@link HANDLING_SECONDS_BUCKETS}.
    */
-  handlingSeconds: number;
+  handlingSeconds = 0;
   readonly handlingBuckets: number[];
 
   constructor(path: string) {
@@ -29,11 +29,7 @@ export class MethodStats {
     this.path = path;
     this.service = path.slice(1, slash);
     this.method = path.slice(slash + 1);
-    this.started = 0;
     this.handledByCode = Array.from({ length: 17 }, () => 0);
-    this.messagesReceived = 0;
-    this.messagesSent = 0;
-    this.handlingSeconds = 0;
     this.handlingBuckets = HANDLING_SECONDS_BUCKETS.map(() => 0);
   }
 
@@ -51,30 +47,23 @@ export const HANDLING_SECONDS_BUCKETS: readonly number[] = [0.005, 0.01, 0.025, 
 export class TransportMetrics {
   /** Whether to measure call durations (etcd's --metrics=extensive). */
   readonly measuresHandling: boolean;
-  readonly methods: Map<string, MethodStats>;
+  readonly methods: Map<string, MethodStats> = new Map();
   /**
    * Bytes of gRPC messages without their length prefixes (etcd_network_client_grpc_received_bytes_total and
    * etcd_network_client_grpc_sent_bytes_total).
    */
-  grpcReceivedBytes: number;
-  grpcSentBytes: number;
+  grpcReceivedBytes = 0;
+  grpcSentBytes = 0;
   /** `connections` counts the open connections, and `connectionsTotal` all connections accepted since startup. */
-  connections: number;
-  connectionsTotal: number;
+  connections = 0;
+  connectionsTotal = 0;
   /** Connections closed with an HTTP/2 connection error. */
-  connectionErrors: number;
+  connectionErrors = 0;
   /** Failed TLS handshakes. */
-  handshakeErrors: number;
+  handshakeErrors = 0;
 
   constructor(measuresHandling = false) {
     this.measuresHandling = measuresHandling;
-    this.methods = new Map();
-    this.grpcReceivedBytes = 0;
-    this.grpcSentBytes = 0;
-    this.connections = 0;
-    this.connectionsTotal = 0;
-    this.connectionErrors = 0;
-    this.handshakeErrors = 0;
   }
 
   /** Returns a method's counters, and creates them on first use. Pass registered methods only. */

@@ -87,12 +87,12 @@ export class Transport {
   readonly #incoming: IncomingSockets;
   readonly #context: ServerConnectionContext;
   readonly #http1: Http1Server | undefined;
-  readonly #buffers: OutputBufferPool;
+  readonly #buffers = new OutputBufferPool();
   readonly #input: InputBuffer;
-  readonly #flushes: FlushQueue;
+  readonly #flushes = new FlushQueue();
   readonly #reads: TurnBudget;
   readonly #deadlines: Deadlines;
-  readonly #connections: Set<ServerConnection>;
+  readonly #connections = new Set<ServerConnection>();
   readonly #observer: ConnectionObserver | undefined;
   readonly #sweeper: Timer;
 
@@ -152,11 +152,8 @@ export class Transport {
             uploadPath: options.uploadPath,
             observer: options.observer,
           });
-    this.#buffers = new OutputBufferPool();
     this.#input = options.input ?? new InputBuffer();
-    this.#flushes = new FlushQueue();
     this.#reads = new TurnBudget(options.clock);
-    this.#connections = new Set();
     if (options.shedder !== undefined) options.shedder.connections = this.#connections;
     this.#sweeper = options.clock.setRepeating(this.#limits.sweepIntervalMs, () => {
       const now = this.#clock.now();

@@ -30,7 +30,7 @@ const WEIGHTLESS_ONE_IN = 100;
 export class EndpointPicker {
   readonly remotes: readonly Remote[];
   readonly #random: Random;
-  #turn: number;
+  #turn = 0;
 
   constructor(records: readonly SrvRecord[], random: Random) {
     this.remotes = records.map((record) => ({
@@ -39,7 +39,6 @@ export class EndpointPicker {
       active: true,
     }));
     this.#random = random;
-    this.#turn = 0;
   }
 
   /** Undefined when every endpoint is inactive. */

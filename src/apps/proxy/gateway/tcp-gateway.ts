@@ -41,7 +41,7 @@ export class TcpGateway {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #server: Server;
-  readonly #sockets: Set<Socket>;
+  readonly #sockets = new Set<Socket>();
   #monitor: Timer | undefined;
 
   constructor(options: GatewayOptions) {
@@ -49,8 +49,6 @@ export class TcpGateway {
     this.#retryDelayMs = options.retryDelayMs === 0 ? RETRY_DELAY_DEFAULT_MS : options.retryDelayMs;
     this.#clock = options.clock;
     this.#logger = options.logger;
-    this.#sockets = new Set();
-    this.#monitor = undefined;
     this.#server = createServer({ ...SOCKET_OPTIONS, pauseOnConnect: true }, (socket) => {
       void this.#serve(socket);
     });

@@ -74,14 +74,13 @@ async function register({ client, prefix, address, ttlSeconds, hostName }: Regis
 
 /** Tracks the currently registered proxies, by key. */
 export class RegisteredProxies {
-  readonly #proxies: Map<string, RegisteredProxy>;
+  readonly #proxies = new Map<string, RegisteredProxy>();
   readonly #client: EtcdClient;
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #prefix: string;
 
   constructor({ client, clock, logger, prefix }: Pick<RegistrationOptions, "client" | "clock" | "logger" | "prefix">) {
-    this.#proxies = new Map();
     this.#client = client;
     this.#clock = clock;
     this.#logger = logger.with({ caller: "grpcproxy/cluster.go" });

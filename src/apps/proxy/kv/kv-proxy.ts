@@ -130,7 +130,7 @@ class KvProxy {
   readonly #cache: RangeCache;
   readonly #anonymous: AnonymousAccess;
   /** The highest revision returned to any client. It stays 0 unless `keepsOrder` is set. */
-  #highestRevision: number;
+  #highestRevision = 0;
 
   constructor({ clock, upstream, layers, keepsOrder, counters, cacheBytesMax }: KvProxyOptions) {
     this.#upstream = upstream;
@@ -139,7 +139,6 @@ class KvProxy {
     this.#counters = counters;
     this.#cache = new RangeCache(clock, undefined, cacheBytesMax);
     this.#anonymous = new AnonymousAccess(clock, upstream);
-    this.#highestRevision = 0;
   }
 
   async range(request: RangeRequest, bytes: Uint8Array, scope: CallScope): Promise<Uint8Array> {

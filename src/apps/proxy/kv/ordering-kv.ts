@@ -28,12 +28,11 @@ const ROUNDS_MAX = 5;
 export class OrderingKv implements KvLayer {
   readonly #below: KvLayer;
   readonly #endpointCount: () => number;
-  #revision: number;
+  #revision = 0;
 
   constructor(below: KvLayer, endpointCount: () => number) {
     this.#below = below;
     this.#endpointCount = endpointCount;
-    this.#revision = 0;
   }
 
   range(request: RangeRequest, scope: CallScope): Promise<RangeResponse> {

@@ -49,28 +49,23 @@ const PENDING_MAX = 1024;
 
 export class RangeCache {
   /** All entries, least recently used first. */
-  readonly #entries: Map<string, Entry>;
+  readonly #entries = new Map<string, Entry>();
   /** The entries that writes can invalidate, indexed by key range. */
-  readonly #ranges: IntervalTree<Set<Entry>>;
-  readonly #pending: Set<PendingRead>;
+  readonly #ranges = new IntervalTree<Set<Entry>>();
+  readonly #pending = new Set<PendingRead>();
   readonly #writes: RecentWrites;
   readonly #clock: Clock;
   readonly #entriesMax: number;
   readonly #bytesMax: number;
-  #bytes: number;
+  #bytes = 0;
   /** The last compaction through this proxy, and the time until which it is trusted. */
   #compaction: { readonly revision: number; readonly endMs: number } | undefined;
 
   constructor(clock: Clock, entriesMax: number = ENTRIES_MAX, bytesMax: number = BYTES_MAX) {
-    this.#entries = new Map();
-    this.#ranges = new IntervalTree();
-    this.#pending = new Set();
     this.#writes = new RecentWrites(clock);
     this.#clock = clock;
     this.#entriesMax = entriesMax;
     this.#bytesMax = Math.min(bytesMax, BYTES_MAX);
-    this.#bytes = 0;
-    this.#compaction = undefined;
   }
 
   get size(): number {

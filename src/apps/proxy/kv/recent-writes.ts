@@ -27,15 +27,12 @@ const PERIOD_MS = 30_000;
 export class RecentWrites {
   readonly #clock: Clock;
   /** The number of the current period: the monotonic time divided by {@link PERIOD_MS}. */
-  #period: number;
-  #current: WritesOfPeriod;
-  #previous: WritesOfPeriod;
+  #period = 0;
+  #current = new WritesOfPeriod();
+  #previous = new WritesOfPeriod();
 
   constructor(clock: Clock) {
     this.#clock = clock;
-    this.#period = 0;
-    this.#current = new WritesOfPeriod();
-    this.#previous = new WritesOfPeriod();
   }
 
   note(start: string, end: string, revision: number): void {
@@ -60,14 +57,9 @@ export class RecentWrites {
 
 class WritesOfPeriod {
   /** The writes, in ascending order of revision. */
-  readonly #writes: Write[];
+  readonly #writes: Write[] = [];
   /** The highest revision of a write that is not in the list. All reads older than this count as stale. */
-  #forgottenRevision: number;
-
-  constructor() {
-    this.#writes = [];
-    this.#forgottenRevision = 0;
-  }
+  #forgottenRevision = 0;
 
   note(start: string, end: string, revision: number): void {
     if (start.length + end.length > KEY_BYTES_MAX) {

@@ -71,31 +71,25 @@ export class KeepAliveLink implements StreamOwner {
   readonly #scope: CallScope;
   readonly #onUnused: () => void;
   /** The leases that have a keep-alive in flight, by lease ID. */
-  readonly #waiting: Map<bigint, Waiting>;
+  readonly #waiting = new Map<bigint, Waiting>();
   /** The connected clients, each with its number of keep-alives that await a response. */
-  readonly #renewers: Map<Renewer, number>;
+  readonly #renewers = new Map<Renewer, number>();
   /**
    * The number of keep-alives left behind by disconnected clients since the last cleanup. Some may have completed
    * since.
    */
-  #abandoned: number;
+  #abandoned = 0;
   #stream: SharedStream;
   #responseTimer: Timer | undefined;
-  #requestCount: number;
-  #responseCount: number;
+  #requestCount = 0;
+  #responseCount = 0;
 
   /** `onUnused` is called when the last client has left. The link is not used after that. */
   constructor(upstream: Upstream, scope: CallScope, onUnused: () => void) {
     this.#upstream = upstream;
     this.#scope = scope;
     this.#onUnused = onUnused;
-    this.#waiting = new Map();
-    this.#renewers = new Map();
-    this.#abandoned = 0;
     this.#stream = this.#newStream();
-    this.#responseTimer = undefined;
-    this.#requestCount = 0;
-    this.#responseCount = 0;
   }
 
   #newStream(): SharedStream {

@@ -13,14 +13,13 @@ export class GivenUpKeys {
   readonly #clock: Clock;
   readonly #backoffMs: number;
   /** Per key: when it was last given up, on the monotonic clock, and its current backoff. */
-  readonly #givenUp: Map<string, { readonly at: number; readonly backoffMs: number }>;
+  readonly #givenUp = new Map<string, { readonly at: number; readonly backoffMs: number }>();
   /** When expired entries were last removed. */
   #sweptAtMs: number;
 
   constructor(clock: Clock, backoffMs: number = BACKOFF_MS) {
     this.#clock = clock;
     this.#backoffMs = backoffMs;
-    this.#givenUp = new Map();
     this.#sweptAtMs = clock.now();
   }
 

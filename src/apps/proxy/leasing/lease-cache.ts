@@ -27,11 +27,7 @@ export interface OwnedKey {
 }
 
 export class LeaseCache {
-  readonly #owned: Map<string, OwnedKey>;
-
-  constructor() {
-    this.#owned = new Map();
-  }
+  readonly #owned = new Map<string, OwnedKey>();
 
   get(key: string): OwnedKey | undefined {
     return this.#owned.get(key);

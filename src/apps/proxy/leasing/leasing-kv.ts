@@ -74,17 +74,15 @@ export class LeasingKv implements KvLayer {
   readonly #options: LeasingOptions;
   readonly #below: NewestHeader;
   readonly #leasing: KeyNamespace;
-  readonly #cache: LeaseCache;
+  readonly #cache = new LeaseCache();
   readonly #session: LeasingSession;
-  readonly #attempts: Map<string, Set<Attempt>>;
+  readonly #attempts = new Map<string, Set<Attempt>>();
   readonly #givenUp: GivenUpKeys;
 
   constructor(options: LeasingOptions) {
     this.#options = options;
     this.#below = new NewestHeader(options.below);
     this.#leasing = new KeyNamespace(utf8(options.prefix));
-    this.#cache = new LeaseCache();
-    this.#attempts = new Map();
     this.#givenUp = new GivenUpKeys(options.clock, options.backoffMs);
     this.#session = new LeasingSession(
       { ...options, leasing: this.#leasing, ttlSeconds: SESSION_TTL_SECONDS },

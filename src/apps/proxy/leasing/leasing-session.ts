@@ -54,15 +54,12 @@ export class LeasingSession {
   readonly #options: LeasingSessionOptions;
   readonly #events: LeasingEvents;
   #lease: Lease | undefined;
-  #watching: boolean;
+  #watching = false;
   #end: ((error: Error) => void) | undefined;
 
   constructor(options: LeasingSessionOptions, events: LeasingEvents) {
     this.#options = options;
     this.#events = events;
-    this.#lease = undefined;
-    this.#watching = false;
-    this.#end = undefined;
   }
 
   /** The lease for new leasing keys. Undefined while cached values must not be served. */

@@ -25,7 +25,6 @@ export class NewestHeader implements Omit<KvLayer, "put" | "deleteRange"> {
 
   constructor(below: KvLayer) {
     this.#below = below;
-    this.#header = undefined;
   }
 
   /** Returns the given header, or the newest known header if that is newer. */

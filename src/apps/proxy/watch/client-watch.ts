@@ -43,8 +43,6 @@ export class SharedResponse {
 
   constructor(response: WatchResponse) {
     this.response = response;
-    this.#all = undefined;
-    this.#withoutPrevious = undefined;
   }
 
   /** Returns all events, encoded with or without their previous values. */
@@ -73,7 +71,7 @@ export class ClientWatch {
   nextRevision: number;
   /** The header of the last response sent to the client. */
   lastHeader: ResponseHeader | undefined;
-  #isCreated: boolean;
+  #isCreated = false;
   readonly #wantsProgress: boolean;
   readonly #wantsPrevious: boolean;
   readonly #noPut: boolean;
@@ -87,8 +85,6 @@ export class ClientWatch {
     this.requireLeader = requireLeader;
     this.stream = stream;
     this.nextRevision = request.startRevision;
-    this.lastHeader = undefined;
-    this.#isCreated = false;
     this.#wantsProgress = request.progressNotify;
     this.#wantsPrevious = request.prevKv;
     this.#noPut = request.filters.includes(FilterType.NOPUT);

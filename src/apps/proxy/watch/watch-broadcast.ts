@@ -36,11 +36,11 @@ export class WatchBroadcast {
    */
   nextRevision: number;
   /** False until the cluster has confirmed the watch. */
-  hasStarted: boolean;
+  hasStarted = false;
   /** The store's revision in the last response. */
-  storeRevision: number;
+  storeRevision = 0;
   /** True if the store was ahead of the watch at the last response, so past events may still be coming. */
-  #isCatchingUp: boolean;
+  #isCatchingUp = false;
   readonly #upstream: UpstreamWatch;
   readonly #counters: ProxyCounters;
   readonly #events: BroadcastEvents;
@@ -49,9 +49,6 @@ export class WatchBroadcast {
   constructor(first: ClientWatch, start: StartWatch, counters: ProxyCounters, events: BroadcastEvents) {
     this.receivers = new Set([first]);
     this.nextRevision = first.nextRevision;
-    this.hasStarted = false;
-    this.storeRevision = 0;
-    this.#isCatchingUp = false;
     this.#counters = counters;
     this.#events = events;
     const { key, rangeEnd, nextRevision, token, requireLeader } = first;

@@ -88,20 +88,20 @@ class WatchProxyStream implements ClientStream {
   readonly #kv: KvLayer;
   readonly #clock: Clock;
   readonly #logger: Logger;
-  readonly #watches: Map<number, ClientWatch>;
+  readonly #watches = new Map<number, ClientWatch>();
   /** Serializes the stream's requests, because a create request must wait for a permission check. */
-  #queue: Promise<void>;
+  #queue = Promise.resolve();
   /**
    * Resolves when the newest watch has its create response. Later requests wait for it, because a rejection has no
    * watch ID, and clients match it to their oldest pending request.
    */
   #creation: PromiseWithResolvers<void> | undefined;
   /** The memory charged for this stream's watches. */
-  #heldBytes: number;
-  #nextId: number;
+  #heldBytes = 0;
+  #nextId = 0;
   /** True while a create request waits for memory. */
-  #awaitsMemory: boolean;
-  #closed: boolean;
+  #awaitsMemory = false;
+  #closed = false;
 
   constructor(call: ServerCall, ranges: WatchRanges, { kv, clock, logger }: WatchProxyOptions) {
     this.#call = call;
@@ -110,13 +110,6 @@ class WatchProxyStream implements ClientStream {
     this.#kv = kv;
     this.#clock = clock;
     this.#logger = logger;
-    this.#watches = new Map();
-    this.#queue = Promise.resolve();
-    this.#creation = undefined;
-    this.#heldBytes = 0;
-    this.#nextId = 0;
-    this.#awaitsMemory = false;
-    this.#closed = false;
   }
 
   start(): void {

@@ -22,14 +22,12 @@ const LOG_IN_AGAIN = { code: GrpcCode.Unavailable, message: ETCD_ERRORS.InvalidA
 export class WatchRanges {
   readonly #start: StartWatch;
   readonly #counters: ProxyCounters;
-  readonly #groups: Map<string, Set<WatchBroadcast>>;
-  readonly #broadcastOf: Map<ClientWatch, WatchBroadcast>;
+  readonly #groups = new Map<string, Set<WatchBroadcast>>();
+  readonly #broadcastOf = new Map<ClientWatch, WatchBroadcast>();
 
   constructor(start: StartWatch, counters: ProxyCounters) {
     this.#start = start;
     this.#counters = counters;
-    this.#groups = new Map();
-    this.#broadcastOf = new Map();
     counters.watchersCoalesced = () => this.#broadcastOf.size - this.broadcastCount;
   }
 

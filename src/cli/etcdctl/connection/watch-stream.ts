@@ -54,13 +54,13 @@ const NO_HEADER: ResponseHeader = { clusterId: 0n, memberId: 0n, revision: 0, ra
 export class WatchStream implements StreamPolicy {
   readonly #connection: Connection;
   readonly #endsWithoutLeader: boolean;
-  readonly #watches: Set<Watch>;
+  readonly #watches = new Set<Watch>();
   /** The created watches, by their ID on the current stream. */
-  readonly #byId: Map<number, Watch>;
+  readonly #byId = new Map<number, Watch>();
   readonly #rollbacks: RollbackCheck<Watch>;
   readonly #stream: ReopeningStream;
   /** The watches that await their create response, in the order of their requests. */
-  #creating: Fifo<Watch>;
+  #creating = new Fifo<Watch>();
   #wantsProgress = false;
   #isPaused = false;
 
@@ -71,14 +71,11 @@ export class WatchStream implements StreamPolicy {
   constructor(connection: Connection, options: { readonly endsWithoutLeader?: boolean } = {}) {
     this.#connection = connection;
     this.#endsWithoutLeader = options.endsWithoutLeader === true;
-    this.#watches = new Set();
-    this.#byId = new Map();
     this.#rollbacks = new RollbackCheck({
       clock: connection.clock,
       range: (request) => connection.call(KVService.range, request, connection.clock.now() + ROLLBACK_READ_MS),
       onRollback: (watch, rollback) => this.#rolledBack(watch, rollback),
     });
-    this.#creating = new Fifo();
     this.#stream = new ReopeningStream(connection.clock, this);
   }
 
