@@ -43,7 +43,7 @@ export class Http2Exchange extends Http2Stream implements HttpExchange {
   readonly method: string;
   path: string;
   readonly query: string;
-  readonly httpVersion: "2" = "2";
+  readonly httpVersion = "2";
   readonly connection: ConnectionInfo;
   commonHeaders: Readonly<Record<string, string>> = {};
   cancelled = false;
