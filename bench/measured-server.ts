@@ -144,9 +144,11 @@ export async function start(
     if (i * 20 > waitMs || !running.has(child)) throw new Error(`${name} did not become healthy`);
     await sleep(20);
   }
-  const dial = (): Promise<GrpcChannel> =>
-    GrpcChannel.dial({ clock, address: { host: "127.0.0.1", port }, limits: { messageBytesMax: 2 ** 31 - 1 } });
-  return { name, child, channel: await dial(), port };
+  return { name, child, channel: await dial(port), port };
+}
+
+export function dial(port: number): Promise<GrpcChannel> {
+  return GrpcChannel.dial({ clock, address: { host: "127.0.0.1", port }, limits: { messageBytesMax: 2 ** 31 - 1 } });
 }
 
 /** Runs etcd's `benchmark` with these arguments, until {@link killAll}. */

@@ -1,11 +1,13 @@
 /** The cases of etcd's range_perm_cache_test.go, and a comparison with a reference that checks every key. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { cpuMs } from "../../../../test/support/cpu-time.ts";
 import fc from "../../../../test/support/fast-check.ts";
 import { compareBytes, endOfRange, latin1, utf8 } from "../../../base/bytes.ts";
+import { KeyIntervals } from "../../../base/collections/key-intervals.ts";
 import { Permission, PermissionType } from "../../../base/proto/generated/auth.ts";
-import { isValidPermissionRange, KeyIntervals, PermittedRanges } from "./permitted-ranges.ts";
+import { isValidPermissionRange, PermittedRanges } from "./permitted-ranges.ts";
 
 interface Range {
   readonly key: Uint8Array;

@@ -2,7 +2,9 @@
  * The keys that a user may read and write: the union of the permissions of all the user's roles (etcd
  * server/auth/range_perm_cache.go).
  */
+
 import { compareBytes, END_OF_KEYS, endOfRange, latin1 } from "../../../base/bytes.ts";
+import { KeyIntervals } from "../../../base/collections/key-intervals.ts";
 import { type Permission, PermissionType } from "../../../base/proto/generated/auth.ts";
 import { type KeyInterval, PermissionTree } from "./permission-tree.ts";
 
@@ -56,54 +58,4 @@ function intervalOf({ key, rangeEnd }: Permission): KeyInterval {
 export function isValidPermissionRange(key: Uint8Array, rangeEnd: Uint8Array): boolean {
   const end = endOfRange(rangeEnd);
   return key.length > 0 && (end === undefined || latin1(key) < end);
-}
-
-/**
- * A set of keys stored as sorted, merged ranges. It holds the keys that a user's permissions cover (etcd uses an
- * interval tree, pkg/adt).
- *
- * Keys are latin1 strings. A range is [key, end), or the single key if `end` is omitted. A range whose end is at or
- * before its key is empty. `endOfRange` converts a request's range end to this form.
- */
-export class KeyIntervals {
-  /** Alternating starts and exclusive ends, in ascending order. The intervals neither touch nor overlap. */
-  #bounds: string[] = [];
-
-  add(key: string, end: string = `${key}\0`): void {
-    if (end <= key) return;
-    const bounds = this.#bounds;
-    // Merge all intervals from the first that ends at or after `key` up to the last that starts at or before `end`.
-    const first = 2 * this.#countUntil((i) => bounds[i + 1]! >= key);
-    let last = first;
-    let from = key;
-    let to = end;
-    for (; last < bounds.length && bounds[last]! <= end; last += 2) {
-      if (bounds[last]! < from) from = bounds[last]!;
-      if (bounds[last + 1]! > to) to = bounds[last + 1]!;
-    }
-    bounds.splice(first, last - first, from, to);
-  }
-
-  /** Whether the whole range is in the set. An empty range counts as covered if its key is. */
-  covers(key: string, end: string = key): boolean {
-    const bounds = this.#bounds;
-    const begun = this.#countUntil((i) => bounds[i]! > key);
-    const last = bounds[2 * begun - 1];
-    return last !== undefined && key < last && end <= last;
-  }
-
-  /**
-   * Binary search for the number of intervals before the first that satisfies the predicate. The predicate receives the
-   * index of an interval's start in `#bounds`.
-   */
-  #countUntil(isPast: (at: number) => boolean): number {
-    let low = 0;
-    let high = this.#bounds.length / 2;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (isPast(2 * middle)) high = middle;
-      else low = middle + 1;
-    }
-    return low;
-  }
 }

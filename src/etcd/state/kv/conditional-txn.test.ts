@@ -77,7 +77,7 @@ test("a transaction that is closed before its branch is known no longer blocks c
   assert.equal(store.isHeldBelow(Number.POSITIVE_INFINITY), false);
 });
 
-test("until its branch is known, a transaction's memory includes every range of both branches", () => {
+test("until its branch is known, a transaction takes no memory for the ranges of its branches", () => {
   const { store } = planned({ isLastRewritten: false });
   const heldBytes = (successes: number, failures: number): number => {
     const ranges = (length: number) => Array.from({ length }, () => ({ requestRange: all }));
@@ -86,7 +86,19 @@ test("until its branch is known, a transaction's memory includes every range of 
     const slice = { keys: 2, bytes: 1000, entries: 1000 };
     return planReadonlyTxn(store, TxnRequest.decode(request), header, slice).large!.heldBytes;
   };
-  const one = heldBytes(1, 0);
-  assert.ok(one > 0);
-  assert.equal(heldBytes(2, 3), 5 * one);
+  assert.equal(heldBytes(200, 300), 0);
+});
+
+test("a transaction of many gets holds little more than its response", () => {
+  const { store } = planned({ isLastRewritten: false });
+  const success = Array.from({ length: 4000 }, () => ({ requestRange: { ...all, limit: 1 } }));
+  const large = planReadonlyTxn(store, TxnRequest.decode(TxnRequest.encode({ success })), header).large!;
+  let heldBytesMax = 0;
+  while (!large.prepare(store.backend)) heldBytesMax = Math.max(heldBytesMax, large.heldBytes);
+  const bytes = large.messageBytes(header);
+  assert.ok(heldBytesMax > bytes / 2 && heldBytesMax < bytes + 10_000, `${heldBytesMax} for ${bytes}`);
+  let chunks = 0;
+  while (large.nextChunk(store.backend, header) !== undefined) chunks++;
+  assert.ok(chunks <= 1 + bytes / 200_000, `${chunks} chunks`);
+  large.close();
 });

@@ -13,7 +13,7 @@ import type { FoundRevision, KeyEntry } from "../mvcc/key-entry.ts";
 import type { HitSink } from "../mvcc/key-index.ts";
 import { KeyValueReader, keyValueSize, putIndexedKey, putLease, putRevisions } from "../mvcc/key-value.ts";
 import type { Store } from "../mvcc/store.ts";
-import { CHUNK_BYTES, Column } from "./column.ts";
+import { Column } from "./column.ts";
 import { isCurrent, withoutValue } from "./range.ts";
 import { passesFilters, signOf } from "./range-order.ts";
 
@@ -22,11 +22,6 @@ const KVS_TAG = 0x12;
 
 /** Size of one object reference in an array. */
 const REFERENCE_BYTES = 8;
-
-/** The minimum memory for the metadata of this many keys: four columns, each allocated in whole chunks. */
-export function metadataBytesMin(keys: number): number {
-  return Math.max(4 * CHUNK_BYTES, 24 * keys);
-}
 
 /** A hit is addressed by its position `i` in key order. */
 export class LargeRangeHits implements HitSink {

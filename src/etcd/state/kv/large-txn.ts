@@ -1,130 +1,114 @@
 /**
- * A read-only transaction whose ranges are too large for one turn. Each range is a {@link LargeRange} that reads at the
- * same store revision, and they are encoded one after another into one message.
- *
- *   TxnResponse := header | 10 01 (succeeded) | (1a length ResponseOp)*        ResponseOp := 0a length RangeResponse
+ * A read-only transaction whose ranges are too large, or too many, for one turn. They are prepared one after another as
+ * a {@link LargeRange}, all at the same store revision, which is protected from compaction until the last is prepared.
  */
+
 import { assert } from "../../../base/assert.ts";
 import type { RangeRequest } from "../../../base/proto/generated/rpc.ts";
-import { putUint32, sizeOfDelimited } from "../../../base/proto/writer.ts";
 import type { BackendReader } from "../mvcc/backend.ts";
+import type { Steps } from "../mvcc/staged-write.ts";
 import type { Store } from "../mvcc/store.ts";
+import { ChunkCursor, EncodedChunks } from "./encoded-chunks.ts";
+import { keepResult, resultPace } from "./kept-result.ts";
 import { LargeRange, RESPONSE_CHUNK_BYTES } from "./large-range.ts";
 import type { HeaderField, LargeResponse } from "./large-response.ts";
 import type { RangeSlice } from "./range.ts";
-import { putRevisionHeader, revisionHeaderSize } from "./response-header.ts";
+import { RangeResult } from "./range.ts";
 import { refuseResponse } from "./response-limit.ts";
-
-/** The header of an operation's response, which has only the revision. */
-const REVISION_HEADER: HeaderField = { size: revisionHeaderSize, put: putRevisionHeader };
+import { TxnResult, txnResponseChunks } from "./txn-response.ts";
 
 export class LargeTxn implements LargeResponse {
   readonly isFromIndex: boolean = false;
   readonly atRevision: number;
+  readonly #store: Store;
   readonly #revision: number;
   readonly #succeeded: boolean;
-  readonly #ranges: readonly LargeRange[];
-  /** The size of each RangeResponse, once all are prepared. */
-  #sizes: readonly number[] | undefined;
-  /** Index of the range that is being prepared or, later, written. */
-  #at = 0;
-  #isHeadWritten = false;
-  /** True once the protobuf tags and lengths before the current RangeResponse have been written. */
-  #isFramed = false;
+  readonly #requests: readonly RangeRequest[];
+  readonly #slice: RangeSlice | undefined;
+  readonly #results: RangeResult[] = [];
+  /** The memory of the finished results. */
+  #resultBytes = 0;
+  #range: LargeRange | undefined;
+  #steps: Steps<void> | undefined;
+  #isPrepared = false;
+  #isHeld = true;
+  #response: { readonly length: number; readonly cursor: ChunkCursor } | undefined;
 
   /** Do not call directly: use `planReadonlyTxn`. Throws FutureRev or Compacted. */
   constructor(store: Store, succeeded: boolean, requests: readonly RangeRequest[], slice?: RangeSlice) {
-    const revisions = requests.map(({ revision }) => store.resolveRevision(revision));
-    this.atRevision = Math.min(store.revision, ...revisions);
+    this.atRevision = requests.reduce(
+      (min, { revision }) => Math.min(min, store.resolveRevision(revision)),
+      store.revision,
+    );
+    this.#store = store;
     this.#revision = store.revision;
     this.#succeeded = succeeded;
-    this.#ranges = requests.map((request, i) => new LargeRange(store, request, revisions[i]!, slice));
+    this.#requests = requests;
+    this.#slice = slice;
+    store.hold(this.atRevision);
   }
 
   get heldBytes(): number {
-    return this.#ranges.reduce((bytes, range) => bytes + range.heldBytes, 0);
+    return this.#resultBytes + (this.#range?.heldBytes ?? 0);
   }
 
   prepare(reader: BackendReader): boolean {
-    if (this.#at < this.#ranges.length) {
-      if (this.#ranges[this.#at]!.prepare(reader)) this.#at++;
-      return false;
+    this.#steps ??= this.#prepare(reader);
+    this.#isPrepared = this.#steps.next().done === true;
+    return this.#isPrepared;
+  }
+
+  *#prepare(reader: BackendReader): Steps<void> {
+    const pace = resultPace(Math.min(RESPONSE_CHUNK_BYTES, this.#slice?.bytes ?? RESPONSE_CHUNK_BYTES));
+    for (const request of this.#requests) {
+      const atRevision = request.revision > 0 ? request.revision : this.#revision;
+      const range = (this.#range = new LargeRange(this.#store, request, atRevision, this.#slice));
+      while (!range.prepare(reader)) yield;
+      const encoded = new EncodedChunks();
+      yield* keepResult(this.#store, range, { reader, encoded, pace, bytesMax: range.heldBytes });
+      this.#results.push(new RangeResult(this.#revision, 0, false, [], encoded));
+      this.#resultBytes += encoded.heldBytes;
+      this.#range = undefined;
+      yield;
     }
-    this.#at = 0;
-    this.#sizes = this.#ranges.map((range) => range.messageBytes(REVISION_HEADER));
-    return true;
+    this.#releaseRevision();
   }
 
   messageBytes(header: HeaderField): number {
-    assert(this.#sizes !== undefined, "the ranges are prepared");
-    let bytes = header.size(this.#revision) + (this.#succeeded ? 2 : 0);
-    for (const size of this.#sizes) bytes += frameSize(size) + size;
-    const refusal = refuseResponse(bytes);
-    if (refusal !== undefined) throw refusal;
-    return bytes;
+    return this.#encoded(header).length;
   }
 
   get isWritten(): boolean {
-    return this.#isHeadWritten && this.#at === this.#ranges.length;
+    return this.#response?.cursor.isWritten === true;
   }
 
   nextChunk(
     reader: BackendReader,
     header: HeaderField,
-    bytesMax: number = RESPONSE_CHUNK_BYTES,
-    allocate: (bytes: number) => Uint8Array = (bytes) => new Uint8Array(bytes),
+    bytesMax?: number,
+    allocate?: (bytes: number) => Uint8Array,
   ): Uint8Array | undefined {
-    if (this.isWritten) return undefined;
-    if (!this.#isHeadWritten) {
-      this.#isHeadWritten = true;
-      return this.#head(header, allocate);
-    }
-    if (!this.#isFramed) {
-      this.#isFramed = true;
-      return this.#frame(allocate);
-    }
-    const range = this.#ranges[this.#at]!;
-    const chunk = range.nextChunk(reader, REVISION_HEADER, bytesMax, allocate);
-    if (range.isWritten) {
-      this.#at++;
-      this.#isFramed = false;
-    }
-    return chunk;
+    return this.#encoded(header).cursor.next(reader, bytesMax, allocate);
   }
 
-  #head(header: HeaderField, allocate: (bytes: number) => Uint8Array): Uint8Array {
-    const bytes = header.size(this.#revision) + (this.#succeeded ? 2 : 0);
-    const head = allocate(bytes);
-    let at = bytes;
-    if (this.#succeeded) {
-      head[--at] = 1;
-      head[--at] = 0x10;
-    }
-    at = header.put(head, at, this.#revision);
-    assert(at === 0, "the head has the size that was computed");
-    return head;
-  }
-
-  /** Encodes the protobuf tags and lengths that precede the current RangeResponse. */
-  #frame(allocate: (bytes: number) => Uint8Array): Uint8Array {
-    const size = this.#sizes![this.#at]!;
-    const bytes = frameSize(size);
-    const frame = allocate(bytes);
-    let at = putUint32(frame, bytes, size);
-    frame[--at] = 0x0a;
-    at = putUint32(frame, at, bytes - at + size);
-    frame[--at] = 0x1a;
-    assert(at === 0, "the frame has the size that was computed");
-    return frame;
+  #encoded(header: HeaderField): { readonly length: number; readonly cursor: ChunkCursor } {
+    assert(this.#isPrepared, "the ranges are prepared");
+    if (this.#response !== undefined) return this.#response;
+    const result = new TxnResult(this.#succeeded, this.#results);
+    const refusal = refuseResponse(header.size(this.#revision) + result.bodySize);
+    if (refusal !== undefined) throw refusal;
+    const chunks = txnResponseChunks(result, header, this.#revision);
+    return (this.#response = { length: chunks.length, cursor: new ChunkCursor(chunks) });
   }
 
   close(): void {
-    for (const range of this.#ranges) range.close();
+    this.#releaseRevision();
+    this.#range?.close();
+    for (const { encoded } of this.#results) encoded!.close();
   }
-}
 
-/** The size of the tags and lengths that precede a RangeResponse. */
-function frameSize(size: number): number {
-  const op = 1 + sizeOfDelimited(size);
-  return 1 + sizeOfDelimited(op) - size;
+  #releaseRevision(): void {
+    if (this.#isHeld) this.#store.release(this.atRevision);
+    this.#isHeld = false;
+  }
 }

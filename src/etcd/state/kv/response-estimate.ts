@@ -5,7 +5,9 @@
  * execution can determine: keys that an earlier operation changes, and ranges that are filtered, read at a past
  * revision, or limited after sorting. `response-limit.ts` bounds those.
  */
+
 import { END_OF_KEYS, latin1 } from "../../../base/bytes.ts";
+import { KeyIntervals } from "../../../base/collections/key-intervals.ts";
 import { type EtcdError, textError } from "../../../base/errors/etcd-error.ts";
 import { GrpcCode } from "../../../base/errors/grpc-code.ts";
 import {
@@ -19,19 +21,15 @@ import type { KeyEntry } from "../mvcc/key-entry.ts";
 import type { KeyIndex } from "../mvcc/key-index.ts";
 import { FROM_KEY } from "../mvcc/ordered-keys.ts";
 import type { Steps } from "../mvcc/staged-write.ts";
-import { metadataBytesMin } from "./large-range-hits.ts";
+import { WRITE_ENCODES_BYTES } from "./kept-result.ts";
 import { hasRevisionFilters } from "./range-order.ts";
 
 /** A response with up to this many values always fits, because the memory limit for a response is never set lower. */
 export const FEW_VALUES = 4;
 /** The minimum size of a KeyValue's tag and length. */
 const FIELD_BYTES = 2;
-
-/** The keys k with key <= k < end. */
-interface Interval {
-  readonly key: string;
-  readonly end: string;
-}
+/** The memory for each key of a result that is read later (`large-range-hits.ts`). */
+const METADATA_BYTES = 24;
 
 /**
  * Returns false if the transaction's response is certain to fit, as it is for kube-apiserver's transactions. Does not
@@ -64,7 +62,7 @@ export function* estimateResponse(
   ops: readonly RequestOp[],
   { bytesMax, entriesPerStep }: { readonly bytesMax: number; readonly entriesPerStep: number },
 ): Steps<number> {
-  const written: Interval[] = [];
+  const written = new KeyIntervals();
   let total = 0;
   let work = 0;
   for (const op of ops) {
@@ -72,32 +70,31 @@ export function* estimateResponse(
     if (request === undefined) continue;
     const key = latin1(request.key);
     const end = "rangeEnd" in request ? latin1(request.rangeEnd) : "";
-    const own = { key, end: end === "" ? `${key}\0` : end === FROM_KEY ? END_OF_KEYS : end };
-    const changed = requestsValues(op)
-      ? written.filter((other) => other.key < own.end && own.key < other.end)
-      : undefined;
+    const ownEnd = end === "" ? `${key}\0` : end === FROM_KEY ? END_OF_KEYS : end;
     const list = op.requestRange;
-    if (list === undefined) written.push(own);
-    if (changed === undefined || (list !== undefined && !isPredictable(list, changed))) continue;
+    const isChanged = written.overlaps(key, ownEnd);
+    const isCounted = requestsValues(op) && (list === undefined || isPredictable(list, isChanged));
     const limit = list !== undefined && list.limit > 0 ? list.limit : Number.POSITIVE_INFINITY;
     let count = 0;
     let bytes = 0;
     const visit = (entry: KeyEntry): boolean => {
-      work += 1 + changed.length;
-      if (!entry.isLive || changed.some((other) => other.key <= entry.key && entry.key < other.end)) return true;
+      work++;
+      if (!entry.isLive || (isChanged && written.covers(entry.key))) return true;
       bytes += FIELD_BYTES + (list?.keysOnly === true ? entry.block.keyLength(entry.slot) : entry.newestBytes);
       return ++count < limit;
     };
-    const held = (): number => (list === undefined ? bytes : Math.min(bytes, metadataBytesMin(count)));
-    work += written.length;
-    for (let next: string | undefined = key; next !== undefined && count < limit;) {
-      next = index.scan(next, end, Math.ceil(entriesPerStep / (1 + changed.length)), visit);
+    const held = (): number =>
+      list === undefined ? bytes : Math.min(bytes, Math.max(WRITE_ENCODES_BYTES, METADATA_BYTES * count));
+    work++;
+    for (let next: string | undefined = key; isCounted && next !== undefined && count < limit;) {
+      next = index.scan(next, end, entriesPerStep, visit);
       if (total + held() > bytesMax) return total + held();
       if (work < entriesPerStep) continue;
       work = 0;
       yield;
     }
     total += held();
+    if (list === undefined) written.add(key, ownEnd);
   }
   return total;
 }
@@ -106,10 +103,10 @@ export function* estimateResponse(
  * Whether the range's result can be predicted from the index: it returns the keys that currently exist, or the first of
  * them in key order.
  */
-function isPredictable(list: RangeRequest, changed: readonly Interval[]): boolean {
+function isPredictable(list: RangeRequest, isChanged: boolean): boolean {
   if (list.revision > 0 || hasRevisionFilters(list)) return false;
   const isInKeyOrder = list.sortTarget === SortTarget.KEY && list.sortOrder !== SortOrder.DESCEND;
-  return list.limit <= 0 || (isInKeyOrder && changed.length === 0);
+  return list.limit <= 0 || (isInKeyOrder && !isChanged);
 }
 
 /**

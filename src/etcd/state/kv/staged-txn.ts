@@ -4,14 +4,15 @@
  * the end of a turn, so whatever the response needs is encoded immediately. A large range result only records where its
  * values are stored (`unread-list.ts`).
  */
+
 import type { PutRequest, RangeRequest, RequestOp, TxnRequest } from "../../../base/proto/generated/rpc.ts";
 import { SCANNED_PER_LIVE_KEY } from "../mvcc/live-entries.ts";
 import type { StagedWrite, Steps } from "../mvcc/staged-write.ts";
-import { ChunkSizer } from "./chunk-sizer.ts";
+import type { ChunkSizer } from "./chunk-sizer.ts";
 import { stageDeleteRange } from "./delete-range.ts";
 import { EncodedChunks } from "./encoded-chunks.ts";
+import { keepResult, resultPace, WRITE_ENCODES_BYTES } from "./kept-result.ts";
 import { LargeRange, RESPONSE_CHUNK_BYTES } from "./large-range.ts";
-import { NO_HEADER } from "./large-response.ts";
 import { stagePutOp } from "./put.ts";
 import { RangeResult, type RangeSlice } from "./range.ts";
 import { ResponseBudget } from "./response-limit.ts";
@@ -19,11 +20,8 @@ import { StepBudget } from "./step-budget.ts";
 import { opsOf, type TxnPath } from "./txn-path.ts";
 import { type OpResult, TxnResult } from "./txn-response.ts";
 import { replacedWeight } from "./txn-weight.ts";
-import { UnreadList } from "./unread-list.ts";
 
 const BYTES_PER_KEY = 512;
-/** Chunks of a range result are sized so that encoding one waits about this long for the disk. */
-const CHUNK_WAIT_MS = 2;
 
 export class StagedTxn {
   readonly #write: StagedWrite;
@@ -43,7 +41,7 @@ export class StagedTxn {
     this.#write = write;
     this.#responseBudget = respond ? new ResponseBudget(write.store) : undefined;
     this.#slice = { keys: keysPerStep, bytes, entries: keysPerStep * SCANNED_PER_LIVE_KEY };
-    this.#pace = new ChunkSizer(bytes, CHUNK_WAIT_MS);
+    this.#pace = resultPace(bytes);
     this.#budget = new StepBudget(write.store.backend, keysPerStep);
   }
 
@@ -99,25 +97,14 @@ export class StagedTxn {
     // metadata, which alone exceeds the limit.
     const bodyBytes = fits ? range.bodyBytes : heldBytes;
     const encoded = new EncodedChunks();
-    // Keep whichever is smaller: the encoded result, or the metadata with which it can be read later.
-    if (!responseBudget.take(Math.min(bodyBytes, heldBytes))) {
+    const bytesMax = Math.max(heldBytes, WRITE_ENCODES_BYTES);
+    if (responseBudget.take(Math.min(bodyBytes, bytesMax)))
+      yield* keepResult(store, range, { reader, encoded, pace: this.#pace, bytesMax });
+    else {
       encoded.skip(bodyBytes);
       range.close();
-    } else if (heldBytes < bodyBytes) encoded.add(new UnreadList(store, range, bodyBytes));
-    else yield* this.#encode(range, encoded);
+    }
     yield;
     return new RangeResult(readRevision, 0, false, [], encoded);
-  }
-
-  *#encode(range: LargeRange, encoded: EncodedChunks): Steps<void> {
-    const { store, reader } = this.#write;
-    while (!range.isWritten) {
-      const { waitedMs } = store.backend;
-      const chunk = range.nextChunk(reader, NO_HEADER, this.#pace.bytes)!;
-      this.#pace.took(chunk.length, store.backend.waitedMs - waitedMs);
-      encoded.add(chunk);
-      if (!range.isWritten) yield;
-    }
-    range.close();
   }
 }

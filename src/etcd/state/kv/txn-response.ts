@@ -4,9 +4,11 @@
  *
  *   TxnResponse := header | 10 01 (succeeded) | (1a length ResponseOp)*        ResponseOp := tag length response
  */
+
 import { putUint32, sizeOfDelimited } from "../../../base/proto/writer.ts";
 import { DeleteRangeResult, deleteRangeOpSize, putDeleteRangeOp } from "./delete-range.ts";
 import { EncodedChunks } from "./encoded-chunks.ts";
+import type { HeaderField } from "./large-response.ts";
 import { PutOpResult, putOpSize, putPutOp } from "./put.ts";
 import { putRangeOp, RangeResult, rangeOpSize } from "./range.ts";
 import { putRevisionHeader, type ResponseHeaderEncoder, revisionHeaderSize } from "./response-header.ts";
@@ -115,7 +117,7 @@ export function encodeTxnResponse(result: TxnResult, header: ResponseHeaderEncod
  * Like {@link encodeTxnResponse}, but returns chunks, so that already encoded results are not copied.
  * `refuseWriteResponse` must have accepted the response's size.
  */
-export function txnResponseChunks(result: TxnResult, header: ResponseHeaderEncoder, revision: number): EncodedChunks {
+export function txnResponseChunks(result: TxnResult, header: HeaderField, revision: number): EncodedChunks {
   const head = new Uint8Array(header.size(revision) + result.bodySize - result.opsSize);
   header.put(head, putSucceeded(result, head, head.length), revision);
   const response = new EncodedChunks();
