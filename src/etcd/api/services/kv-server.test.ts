@@ -7,9 +7,11 @@ import { steppedClock } from "../../../../test/support/stepped-clock.ts";
 import { StoppedClock } from "../../../../test/support/stopped-clock.ts";
 import { latin1, utf8 } from "../../../base/bytes.ts";
 import { crc32c } from "../../../base/crc32c.ts";
+import { SILENT_LOGGER } from "../../../base/io/logger.ts";
 import { NodeClock } from "../../../base/io/node/clock.ts";
 import { PutRequest, RangeRequest, RangeResponse, SortOrder, TxnRequest } from "../../../base/proto/generated/rpc.ts";
 import type { UnaryMethod } from "../../../wire/grpc/server-call.ts";
+import { Features } from "../../member/features.ts";
 import type { Member } from "../../member/member.ts";
 import { MemberMetrics } from "../../member/metrics/member-metrics.ts";
 import { BackendQuota } from "../../state/apply/quota-cost.ts";
@@ -35,6 +37,7 @@ test("near the quota a put is charged for its key and value only, and one that d
     const proposed: RequestField[] = [];
     const logged: string[] = [];
     const member = {
+      features: new Features(SILENT_LOGGER),
       clock: new NodeClock(),
       config: { maxTxnOps: 128 },
       state: {
@@ -58,11 +61,7 @@ test("near the quota a put is charged for its key and value only, and one that d
     (kvMethods(new OpenGate(), server).get("/etcdserverpb.KV/Put") as UnaryMethod).handle(call, put);
     assert.deepEqual(proposed, expected);
     const isRaised = expected[0] === RequestField.Alarm;
-    const lines = [
-      "message exceeded backend quota; raising alarm",
-      "the quota guard is off, so all writes are refused",
-    ];
-    assert.deepEqual(logged, isRaised ? lines : []);
+    assert.deepEqual(logged, isRaised ? ["message exceeded backend quota; raising alarm"] : []);
     await new Promise((resolve) => setImmediate(resolve));
     assert.equal(call.error?.message, isRaised ? "etcdserver: mvcc: database space exceeded" : undefined);
   }

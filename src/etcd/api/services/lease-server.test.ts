@@ -6,8 +6,10 @@ import { MemoryBackend } from "../../../../test/support/memory-backend.ts";
 import { MapTokenKeeper } from "../../../../test/support/token-keeper.ts";
 import { EMPTY_BYTES, utf8 } from "../../../base/bytes.ts";
 import { crc32c } from "../../../base/crc32c.ts";
+import { SILENT_LOGGER } from "../../../base/io/logger.ts";
 import { NodeClock } from "../../../base/io/node/clock.ts";
 import { AuthUserAddRequest, LeaseLeasesResponse, LeaseRevokeRequest } from "../../../base/proto/generated/rpc.ts";
+import { Features } from "../../member/features.ts";
 import type { Member } from "../../member/member.ts";
 import type { MemberHost } from "../../member/member-host.ts";
 import { NO_PEER_REQUESTS } from "../../member/peer-transport.ts";
@@ -60,6 +62,7 @@ for (const kind of ["leases", "keys"] as const) {
     }
     const clock = new HandClock();
     const member = {
+      features: new Features(SILENT_LOGGER),
       clock,
       leaseClock: new LeaseClock(),
       config: { electionTicks: 10, heartbeatIntervalMs: 100, keysPerStep: 500 },
@@ -100,6 +103,7 @@ test("a lease still lists its keys until a staged deletion of them is complete",
   for (const key of keys) store.put(key, utf8(key), EMPTY_BYTES, 7n);
   store.endWrite();
   const member = {
+    features: new Features(SILENT_LOGGER),
     clock: new NodeClock(),
     leaseClock: new LeaseClock(),
     config: { electionTicks: 10, heartbeatIntervalMs: 100 },

@@ -8,6 +8,7 @@ import { StateType } from "../../raft/state-type.ts";
 import { EntryType } from "../../raft/types.ts";
 import { encodeRaftRequest, RequestField } from "../../state/apply/raft-request.ts";
 import { LeaseClock } from "../../state/lease/lease-clock.ts";
+import { Features } from "../features.ts";
 import type { MemberHost } from "../member-host.ts";
 import type { PendingRequest } from "../raft/pending-requests.ts";
 import { LeaseExpiry, PendingRegrants } from "./lease-expiry.ts";
@@ -31,6 +32,7 @@ function leader(): Parts {
   const lookup = (id: bigint): unknown => ({ expired: () => !renewed.has(id) });
   const role: Parts["role"] = { term: 1, raftState: StateType.StateLeader, isConfirmed: true };
   const member = {
+    features: new Features(SILENT_LOGGER),
     isLeader: true,
     clock: { now: () => 0 },
     leaseClock: new LeaseClock(),

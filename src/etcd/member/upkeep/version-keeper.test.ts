@@ -7,6 +7,7 @@ import { EntryType } from "../../../base/proto/generated/raft.ts";
 import { InternalRaftRequest } from "../../../base/proto/generated/raft-internal.ts";
 import { version } from "../../../base/text/semver.ts";
 import { loadStorageVersion, saveStorageVersion } from "../../state/version/storage-version.ts";
+import { Features } from "../features.ts";
 import type { MemberHost } from "../member-host.ts";
 import { VersionKeeper } from "./version-keeper.ts";
 
@@ -20,6 +21,7 @@ test("the leader logs etcd's messages for members that do not respond, run a new
     memberIds: () => [1n, 2n, 3n],
   };
   const member = {
+    features: new Features(SILENT_LOGGER),
     isLeader: true,
     isStopping: false,
     memberId: 1n,
@@ -56,7 +58,15 @@ test("only a leader requests versions, and it completes no downgrade that was ca
     };
     const done: string[] = [];
     const proposer = { request: async () => done.push("proposed") };
-    const member = { isLeader: true, memberId: 1n, logger: SILENT_LOGGER, proposer, state: { cluster }, ...before };
+    const member = {
+      features: new Features(SILENT_LOGGER),
+      isLeader: true,
+      memberId: 1n,
+      logger: SILENT_LOGGER,
+      proposer,
+      state: { cluster },
+      ...before,
+    };
     const versions = async () => {
       done.push("asked");
       Object.assign("enabled" in meanwhile ? cluster.downgradeInfo : member, meanwhile);
@@ -86,7 +96,14 @@ test("the cluster version is not raised if a member was added while the versions
     };
     let proposals = 0;
     const proposer = { request: async () => proposals++ };
-    const member = { isLeader: true, memberId: 1n, logger: SILENT_LOGGER, proposer, state: { cluster } };
+    const member = {
+      features: new Features(SILENT_LOGGER),
+      isLeader: true,
+      memberId: 1n,
+      logger: SILENT_LOGGER,
+      proposer,
+      state: { cluster },
+    };
     const versions = async () => {
       ids.push(...added);
       return { server: "3.7.5", cluster: "3.6.0" };
