@@ -9,8 +9,8 @@
 
 import type { BackendReader } from "../mvcc/backend.ts";
 import type { Store } from "../mvcc/store.ts";
+import { ChunkCursor } from "./chunk-cursor.ts";
 import type { EncodedChunks } from "./encoded-chunks.ts";
-import { ChunkCursor } from "./encoded-chunks.ts";
 import type { HeaderField, LargeResponse } from "./large-response.ts";
 
 export class LargeWriteResponse implements LargeResponse {
