@@ -85,8 +85,8 @@ export class Backend {
 
   session(): Session {
     const { target, backup, isDemo = false } = this.#options;
-    const isFollower = this.#connection?.monitor.isStandby === true;
-    const allowWrites = this.#options.allowWrites && !isFollower;
+    const isStandby = this.#connection?.monitor.isStandby === true;
+    const allowWrites = this.#options.allowWrites && !isStandby;
     const { kind, warnings } = this.newest();
     const label = "source" in target ? target.label : target.cluster.endpoints.join(", ");
     return {
@@ -95,7 +95,7 @@ export class Backend {
       warnings,
       backupUrl: backup?.url,
       allowWrites,
-      isFollower,
+      isStandby,
       user: this.ownUser().name,
       isDemo,
       isDev: this.#options.members !== undefined,

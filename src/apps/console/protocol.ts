@@ -180,7 +180,7 @@ export interface Session {
   /** True with --allow-writes, except on a standby, which never accepts writes. */
   allowWrites: boolean;
   /** True if the member is a standby, according to the last overview. */
-  isFollower: boolean;
+  isStandby: boolean;
   /** The etcd user that the console logs in as. */
   user: string | undefined;
   isDemo: boolean;

@@ -81,5 +81,5 @@ export const FOLLOW_STATUS: MethodInfo<SnapshotResponse, SnapshotResponse> = met
  * Takes `{"force":true}` or `{}`, and returns a {@link Promotion} or a {@link PromotionRefusal}. Needs the root role.
  */
 export const FOLLOW_PROMOTE: MethodInfo<SnapshotResponse, SnapshotResponse> = method("Promote");
-/** Makes a stopped follower move its copy aside and restart. Returns `{}`. Needs the root role. */
+/** Makes a stopped standby move its copy aside and restart. Returns `{}`. Needs the root role. */
 export const FOLLOW_RESET: MethodInfo<SnapshotResponse, SnapshotResponse> = method("Reset");

@@ -75,8 +75,8 @@ test("doctor and the console show a follower until it is promoted", async (t) =>
   t.after(() => page.close());
   const session = async (): Promise<boolean[]> => {
     await callConsole(page.url, "overview", {});
-    const { isFollower, allowWrites } = await callConsole(page.url, "session", {});
-    return [isFollower, allowWrites];
+    const { isStandby, allowWrites } = await callConsole(page.url, "session", {});
+    return [isStandby, allowWrites];
   };
 
   await reaches("following");

@@ -88,7 +88,7 @@ function Frame({ problem }: { problem: Problem | undefined }): VNode {
         ) : (
           <Badge>
             <Lock size={12} />
-            {session.isFollower ? "Read-only standby" : "Read-only"}
+            {session.isStandby ? "Read-only standby" : "Read-only"}
           </Badge>
         )}
         {verdict && (

@@ -7,11 +7,11 @@ import { useSession } from "../state/calls.ts";
 
 /** `purpose` completes "To ...". */
 export function PreviewNotice({ purpose }: { purpose: string }): VNode {
-  const { isDev, isFollower, label, backupUrl } = useSession();
+  const { isDev, isStandby, label, backupUrl } = useSession();
   if (!isDev)
     return (
       <Notice>
-        This is a preview. To {purpose}, start the console {isFollower && "on this standby's source, "}with{" "}
+        This is a preview. To {purpose}, start the console {isStandby && "on this standby's source, "}with{" "}
         <code>--allow-writes</code>.
       </Notice>
     );

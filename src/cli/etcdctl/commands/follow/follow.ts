@@ -29,14 +29,14 @@ interface Target {
 }
 
 export function runStatus(invocation: Invocation): Promise<void> {
-  return withFollower(invocation, async ({ status, etcdctl, isJson }) => {
+  return withStandby(invocation, async ({ status, etcdctl, isJson }) => {
     print(isJson ? [JSON.stringify(status)] : statusLines(status, etcdctl));
     if (status.state !== "following") throw new CommandExit(ExitCode.Error, undefined);
   });
 }
 
 export function runPromote(invocation: Invocation): Promise<void> {
-  return withFollower(invocation, async ({ maintenance, status, etcdctl, isJson }) => {
+  return withStandby(invocation, async ({ maintenance, status, etcdctl, isJson }) => {
     requireCopy(status);
     const result = await maintenance.followPromote({
       force: invocation.flags.bool("force"),
@@ -52,7 +52,7 @@ export function runPromote(invocation: Invocation): Promise<void> {
 }
 
 export function runReset(invocation: Invocation): Promise<void> {
-  return withFollower(invocation, async ({ maintenance, status, etcdctl }) => {
+  return withStandby(invocation, async ({ maintenance, status, etcdctl }) => {
     requireCopy(status);
     await maintenance.followReset({ timeoutMs: COMMAND_TIMEOUT_MS });
     print([
@@ -67,7 +67,7 @@ function requireCopy({ state }: FollowStatus): void {
   if (state === "copying") throw new CommandExit(ExitCode.Error, "this standby has no copy yet");
 }
 
-function withFollower(invocation: Invocation, use: (target: Target) => Promise<void>): Promise<void> {
+function withStandby(invocation: Invocation, use: (target: Target) => Promise<void>): Promise<void> {
   return withClient(invocation, async ({ maintenance }, { endpoints }) => {
     if (endpoints.length > 1) throw badArgs("--endpoints must name only the standby, and not its source");
     const endpoint = endpoints[0]!;
