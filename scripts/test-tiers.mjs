@@ -67,6 +67,7 @@ export const LONG = [
   "test/apps/console/writes.test.ts",
   "test/etcd/api/gateway-lists.test.ts",
   "test/apps/inspect/backed-source.test.ts",
+  "test/apps/inspect/backup-evidence.test.ts",
   "test/apps/inspect/commands.test.ts",
   "test/apps/inspect/encrypted.test.ts",
   "test/apps/inspect/history-since.test.ts",

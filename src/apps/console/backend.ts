@@ -17,9 +17,8 @@ import { planRestore } from "../../recovery/backup/restore/restore-plan.ts";
 import { type FileSpace, fileSpace } from "../doctor/file-space.ts";
 import { findOwnBackup } from "../doctor/own-backup.ts";
 import type { SurveyorOptions } from "../doctor/surveyor.ts";
-import { archivedTimes } from "../inspect/archive-times.ts";
 import { LoadReader, limitClients } from "../inspect/cluster-load.ts";
-import { BackedSource } from "../inspect/source/backed-source.ts";
+import { type BackedOptions, BackedSource } from "../inspect/source/backed-source.ts";
 import { ClusterSource, userOf } from "../inspect/source/cluster-source.ts";
 import { openSource } from "../inspect/source/open-source.ts";
 import { isOutage } from "../inspect/source/outage.ts";
@@ -138,8 +137,12 @@ export class Backend {
   /** Like {@link at}, but the live cluster's history continues into its backup where it was compacted. */
   backed<T>(moment: Moment, read: (source: Source) => Promise<T>): Promise<T> {
     if (moment.timeMs !== undefined || this.#connection === undefined) return this.at(moment, read);
-    const { environment, backup } = this.#options;
-    const { options } = this.#connection;
+    return this.#withBackup(this.#options.backup, read);
+  }
+
+  #withBackup<T>(backup: Partial<BackedOptions> | undefined, read: (source: BackedSource) => Promise<T>): Promise<T> {
+    const { environment } = this.#options;
+    const { options } = this.#live();
     const source = new BackedSource(this.cluster(), {
       ...backup,
       environment,
@@ -182,7 +185,8 @@ export class Backend {
   }
 
   async timesOf(revisions: number[]): Promise<Record<number, number>> {
-    return Object.fromEntries(await archivedTimes(this.#live().client, this.#backup().url, revisions));
+    const read = (source: BackedSource) => source.requiredTimesOf(revisions);
+    return Object.fromEntries(await this.#withBackup(this.#backup(), read));
   }
 
   async clients(): Promise<ClusterLoad> {

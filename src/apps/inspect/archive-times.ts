@@ -5,37 +5,15 @@
 
 import { ToolError } from "../../base/errors/tool-error.ts";
 import type { ResponseHeader } from "../../base/proto/generated/rpc.ts";
-import type { EtcdClient } from "../../client/etcd-client.ts";
 import type { Archive } from "../../recovery/backup/archive/archive.ts";
-import { type Lineage, lineageOf, parentOf, withTwins } from "../../recovery/backup/lineage/lineage.ts";
-import { type Outline, readOutlines } from "../../recovery/backup/lineage/outline.ts";
-import { openArchive } from "../../recovery/backup/open-archive.ts";
+import { type Lineage, parentOf, withTwins } from "../../recovery/backup/lineage/lineage.ts";
+import type { Outline } from "../../recovery/backup/lineage/outline.ts";
 import { timesOfRevisions } from "../../recovery/backup/restore/revision-times.ts";
 import { ancestorsOf } from "./source/timeline.ts";
 
-const NO_BACKUP = "the archive has no continuous backup of this cluster";
+export const NO_BACKUP = "the archive has no continuous backup of this cluster";
 
-/**
- * Maps revisions to their times, omitting those that the archive lacks. Rejects with ToolError unless exactly one
- * backup history matches the cluster.
- */
-export async function archivedTimes(
-  client: EtcdClient,
-  url: string,
-  revisions: readonly number[],
-): Promise<ReadonlyMap<number, number>> {
-  const archive = await openArchive(url);
-  try {
-    const lineage = lineageOf(await readOutlines(archive));
-    const { id, tip } = currentHistory(lineage, (await client.maintenance.status()).header!);
-    if (tip === undefined) throw new ToolError(NO_BACKUP);
-    return await timesInLineage(archive, lineage, id, revisions);
-  } finally {
-    archive.close();
-  }
-}
-
-/** Like {@link archivedTimes}, for the revisions of a backup history and of those that it was restored from. */
+/** Maps revisions to their times in a backup history and those that it was restored from. Unknown ones are omitted. */
 export async function timesInLineage(
   archive: Archive,
   lineage: Lineage,
@@ -55,7 +33,8 @@ export async function timesInLineage(
 
 /**
  * Returns the backup history that a cluster writes to, preferring its log to its scheduled snapshots. `header` must be
- * newer than the lineage. Throws ToolError unless exactly one matches.
+ * newer than the lineage. Throws ToolError unless exactly one matches. Another cluster may have the same ID, so the
+ * caller must compare their data.
  */
 export function currentHistory(lineage: Lineage, { clusterId, revision }: ResponseHeader): Outline {
   const current = lineage.heads.flatMap((head) => withTwins(lineage, head));

@@ -174,6 +174,8 @@ test("without a quorum, one member is read", async () => {
     const output = await etcdctl("history --since 10m", { endpoint, timeout: "5s" });
     assert.deepEqual(rows(output, /^unknown$/), ["created /last -"]);
     assert.match(output, /has no quorum, so one member is read/);
+    const top = await etcdctl("top --count 1 --interval 100ms", { endpoint, timeout: "5s", code: 1 });
+    assert.match(top, /CLIENT AND RESOURCES.*no quorum, so the report lacks writes/s);
   });
 });
 
@@ -182,6 +184,7 @@ test("once the cluster is down, history, diff and the console read the backup, a
   const ends = new RegExp(`the backup ends at \\S+ .revision ${last}.`);
   const down = { timeout: "300ms" };
   assert.match(await etcdctl(since, { ...down, code: 1 }), /give its backup with --backup-url/);
+  assert.doesNotMatch(await etcdctl("top --count 1", { ...down, code: 1 }), /--from/);
   const output = await etcdctl(`${since} --backup-url ${url}`, down);
   assert.deepEqual(rows(output), EXPECTED);
   assert.match(output, ends);

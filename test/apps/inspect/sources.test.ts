@@ -4,7 +4,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { gzipSync } from "node:zlib";
-import { archivedTimes } from "../../../src/apps/inspect/archive-times.ts";
 import { keyHistory } from "../../../src/apps/inspect/history.ts";
 import { ClusterSource } from "../../../src/apps/inspect/source/cluster-source.ts";
 import { ALL_KEYS } from "../../../src/apps/inspect/source/key-span.ts";
@@ -18,6 +17,7 @@ import { processContext } from "../../../src/cli/etcdutl/process-context.ts";
 import { EtcdClient } from "../../../src/client/etcd-client.ts";
 import { startEtcd } from "../../../src/start/index.ts";
 import { untilArchived } from "../../support/archived-revision.ts";
+import { archivedTimes } from "../../support/archived-times.ts";
 import { checkSource, collect, writeHistory } from "../../support/source-contract.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "sources-"));

@@ -2,7 +2,7 @@
  * A source (source.ts) that reads a live cluster, and continues into the cluster's backup where its history was
  * compacted. Both count the same revisions. The backup is looked for when it is first needed, and replayed only when a
  * compacted revision is read. If it cannot be used, this source acts as the cluster alone, and `historyLimit()` says
- * why.
+ * why. A backup that the user gave, and that contradicts the cluster, fails every call that needs it.
  */
 import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import { ToolError } from "../../../base/errors/tool-error.ts";
@@ -114,6 +114,14 @@ export class BackedSource implements Source {
     return (await this.#find()).backup?.timesOf(revisions) ?? new Map();
   }
 
+  /** Like {@link timesOf}, but rejects with ToolError if no continuous backup of the cluster can be used. */
+  async requiredTimesOf(revisions: readonly number[]): Promise<ReadonlyMap<number, number>> {
+    const { backup, obstacle = "the cluster names no backup" } = await this.#find();
+    if (backup === undefined) throw new ToolError(obstacle);
+    backup.requireTimes();
+    return await backup.timesOf(revisions);
+  }
+
   async timesSince(sinceMs: number, revision: number): Promise<WindowTimes | string> {
     const lookup = await this.#find();
     if (lookup.backup === undefined)
@@ -153,7 +161,7 @@ export class BackedSource implements Source {
   }
 
   async close(): Promise<void> {
-    await (await this.#lookup)?.backup?.close();
+    await (await this.#lookup?.catch(() => undefined))?.backup?.close();
   }
 
   /** Reads from the cluster. If a compaction interrupts that, the backup continues after the last key. */
@@ -190,7 +198,7 @@ export class BackedSource implements Source {
     const reported = await findBackup();
     const url = given ?? reported?.url;
     if (url === undefined) return {};
-    const { ClusterBackup } = await import("./cluster-backup.ts");
+    const { ClusterBackup, ForeignBackupError } = await import("./cluster-backup.ts");
     const warn = (text: string): void => {
       this.warnings.push(text);
       onWarning?.(text);
@@ -200,7 +208,8 @@ export class BackedSource implements Source {
       const backup = await ClusterBackup.open(environment, this.#cluster, options);
       return { url, backup, obstacle: backup.obstacle };
     } catch (error) {
-      // The cluster's own history must stay readable whatever is wrong with the backup.
+      if (given !== undefined && error instanceof ForeignBackupError) throw error;
+      // The cluster's own history must stay readable whatever else is wrong with the backup.
       return { url, obstacle: reasonOf(error), ownUrl: reported?.url === url ? undefined : reported?.url };
     }
   }

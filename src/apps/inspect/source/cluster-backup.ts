@@ -5,6 +5,7 @@
 
 import { ToolError } from "../../../base/errors/tool-error.ts";
 import { sleep } from "../../../base/io/clock.ts";
+import { rawText } from "../../../base/text/raw-text.ts";
 import type { ToolEnvironment } from "../../../etcd/disk/tool-environment.ts";
 import { parseArchiveUrl } from "../../../etcd/member/config/archive-url.ts";
 import type { Archive } from "../../../recovery/backup/archive/archive.ts";
@@ -13,12 +14,13 @@ import { type Outline, readOutline } from "../../../recovery/backup/lineage/outl
 import { momentText } from "../../../recovery/backup/moment.ts";
 import { openArchive } from "../../../recovery/backup/open-archive.ts";
 import { planRestore } from "../../../recovery/backup/restore/restore-plan.ts";
-import { currentHistory, timesInLineage } from "../archive-times.ts";
+import { currentHistory, NO_BACKUP, timesInLineage } from "../archive-times.ts";
 import { windowTimes } from "../changes/window-times.ts";
 import { type ArchiveOptions, ArchiveSource, archiveLimit } from "./archive-source.ts";
 import type { ClusterSource } from "./cluster-source.ts";
 import { retentionOf } from "./history-limit.ts";
 import { ALL_KEYS } from "./key-span.ts";
+import { sharedPast } from "./shared-past.ts";
 import type { Discarded, HistoryLimit, Retention, Source, WindowTimes } from "./source.ts";
 import { ancestorsOf, discardedIn, historiesBeside, timelineOf } from "./timeline.ts";
 
@@ -44,25 +46,35 @@ interface Parts {
   readonly options: ClusterBackupOptions;
 }
 
+/** The backup has the cluster's ID, but their data contradict each other. */
+export class ForeignBackupError extends ToolError {}
+
 export class ClusterBackup {
   /** Why the keys cannot be read, if so. Times need no private key. */
   readonly obstacle: string | undefined;
   readonly #parts: Parts;
+  /** The last revision before a missing or damaged object that no later base makes up for. Infinity without one. */
+  readonly #intactRevision: number;
   #own: Outline;
+  #isAnnounced = false;
   #waitEndMs: number | undefined;
   #catalog: Promise<Catalog> | undefined;
   /** The replayed backups, each with its newest revision. A compaction during the command can require a newer one. */
   readonly #sources: { readonly revision: number; readonly source: Promise<Source> }[] = [];
 
   private constructor(parts: Parts, own: Outline) {
-    const isEncrypted = parts.ends.histories.find(({ id }) => id === own.id)?.encryption !== "none";
+    const history = parts.ends.histories.find(({ id }) => id === own.id);
+    const isEncrypted = history?.encryption !== "none";
+    this.#intactRevision = history?.isEndDamaged
+      ? (history.periods.at(-1)?.to.revision ?? 0)
+      : Number.POSITIVE_INFINITY;
     this.obstacle =
       isEncrypted && !parts.options.identityFiles?.length ? "it is encrypted, and needs --identity" : undefined;
     this.#parts = parts;
     this.#own = own;
   }
 
-  /** Rejects if the archive cannot be listed, or has no backup of this cluster. */
+  /** Rejects if the archive cannot be listed, or has no backup that is known to be this cluster's. */
   static async open(
     environment: ToolEnvironment,
     cluster: ClusterSource,
@@ -71,28 +83,31 @@ export class ClusterBackup {
     if (options.isReported && choosesServer(options.url))
       throw new ToolError("your credentials go to a storage server only if you name it yourself");
     const archive = await openArchive(options.url, { ...options, patienceMs: 0 });
+    let backup: ClusterBackup | undefined;
     try {
       const ends = await listEnds(archive);
-      const { lineage } = ends;
-      const own =
-        lineage.outlines.find(({ id }) => id === options.history) ??
-        currentHistory(lineage, (await cluster.client.maintenance.status()).header!);
-      return new ClusterBackup({ environment, cluster, archive, ends, options }, own);
+      const named = ends.lineage.outlines.find(({ id }) => id === options.history);
+      const own = named ?? currentHistory(ends.lineage, await cluster.header());
+      backup = new ClusterBackup({ environment, cluster, archive, ends, options }, own);
+      if (named === undefined) await backup.#requireSharedPast();
+      return backup;
     } catch (error) {
-      archive.close();
+      if (backup === undefined) archive.close();
+      else await backup.close();
       throw error;
     }
   }
 
-  /** Returns `revision`, or the backup's newest one if that is still lower after a wait for the upload. */
+  /** Returns `revision`, or the backup's newest readable one if that is still lower after a wait for the upload. */
   async reach(revision: number): Promise<number> {
     await this.#untilUploaded(({ end }) => end.revision >= revision);
-    return Math.min(revision, this.#own.end.revision);
+    return Math.min(revision, this.#own.end.revision, this.#intactRevision);
   }
 
   /** Returns the newest revision up to `revision` that can be read. Only a snapshot itself tells where it begins. */
   async readableUpTo(revision: number): Promise<number | undefined> {
     const reached = await this.reach(revision);
+    if (reached === this.#intactRevision) return reached > 0 ? reached : undefined;
     const { id, kind, first, end, startIndex } = this.#own;
     const isUnbroken = kind === "log" && first.revision <= reached && startIndex <= first.index;
     if (isUnbroken || reached === end.revision) return reached;
@@ -102,7 +117,7 @@ export class ClusterBackup {
       if (stretch !== undefined && (stretch.to === reached || stretch.history.id !== id)) return stretch.to;
     }
     const source = await this.source(reached);
-    let last: number | undefined = end.revision;
+    let last: number | undefined = Math.min(end.revision, this.#intactRevision);
     while (last !== undefined && last > revision) {
       const retention: Retention = await retentionOf(source, last);
       last = retention.compactRevision <= revision ? revision : retention.earlierRevision;
@@ -112,13 +127,15 @@ export class ClusterBackup {
 
   /** Returns the replayed backup. It has `revision`, which {@link reach} must have returned. */
   source(revision: number): Promise<Source> {
-    const known = this.#sources.find((each) => each.revision >= revision);
-    if (known !== undefined) return known.source;
-    const { environment, options } = this.#parts;
-    if (this.#sources.length === 0) options.onWarning?.(`compacted history is read from the backup at ${options.url}`);
-    const source = ArchiveSource.open(environment, options.url, { ...options, history: this.#own.id });
-    this.#sources.push({ revision: this.#own.end.revision, source });
-    return source;
+    const { options } = this.#parts;
+    if (!this.#isAnnounced) options.onWarning?.(`compacted history is read from the backup at ${options.url}`);
+    this.#isAnnounced = true;
+    return this.#replayed(revision);
+  }
+
+  /** Throws ToolError for scheduled snapshots, which date no single revision. */
+  requireTimes(): void {
+    if (this.#own.tip === undefined) throw new ToolError(NO_BACKUP);
   }
 
   timesOf(revisions: readonly number[]): Promise<ReadonlyMap<number, number>> {
@@ -158,6 +175,11 @@ export class ClusterBackup {
   async historyLimit(compactRevision: number): Promise<HistoryLimit | undefined> {
     const { archive, options } = this.#parts;
     const reached = await this.reach(compactRevision - 1);
+    if (reached < compactRevision - 1 && reached === this.#intactRevision)
+      return {
+        message: `the backup at ${options.url} is damaged after revision ${reached}`,
+        hint: "`etcdutl backup list` names the missing or damaged objects.",
+      };
     if (reached < compactRevision - 1)
       return {
         message: `the backup at ${options.url} ends at revision ${reached}`,
@@ -180,6 +202,36 @@ export class ClusterBackup {
     this.#parts.archive.close();
     for (const opened of await Promise.allSettled(this.#sources.map(({ source }) => source)))
       if (opened.status === "fulfilled") await opened.value.close();
+  }
+
+  #replayed(revision: number): Promise<Source> {
+    const known = this.#sources.find((each) => each.revision >= revision);
+    if (known !== undefined) return known.source;
+    const { environment, options } = this.#parts;
+    const intact = Number.isFinite(this.#intactRevision) ? this.#intactRevision : undefined;
+    const source = ArchiveSource.open(environment, options.url, {
+      ...options,
+      history: this.#own.id,
+      revision: intact,
+    });
+    this.#sources.push({ revision: this.#own.end.revision, source });
+    return source;
+  }
+
+  /** For a backup history that the cluster does not name. Rejects with ToolError unless their keys agree. */
+  async #requireSharedPast(): Promise<void> {
+    const { cluster, options } = this.#parts;
+    if (this.obstacle !== undefined) throw new ToolError(`${this.obstacle} to be compared with the cluster`);
+    const end = this.#own.end.revision;
+    const source = await this.#replayed(end);
+    const evidence = await sharedPast(cluster, source, Math.min(end, (await source.view(ALL_KEYS)).revision));
+    if (evidence === "agrees") return;
+    if (evidence === "unknown")
+      throw new ToolError("it shares no key with the cluster, so it may be of another cluster with the same ID");
+    const key = JSON.stringify(rawText(evidence.differingKey));
+    throw new ForeignBackupError(
+      `the backup at ${options.url} is not this cluster's past: the cluster ID is the same, but the key ${key} differs at revision ${evidence.revision}`,
+    ).withHint("to read that backup alone, give it with --from in place of --backup-url.");
   }
 
   #listed(): Promise<Catalog> {

@@ -5,6 +5,7 @@
 import { X509Certificate } from "node:crypto";
 import { equalBytes, keyAfter } from "../../../base/bytes.ts";
 import { ToolError } from "../../../base/errors/tool-error.ts";
+import type { ResponseHeader } from "../../../base/proto/generated/rpc.ts";
 import { parseVersion } from "../../../base/text/semver.ts";
 import { EtcdError } from "../../../client/errors.ts";
 import type { EtcdClient, EtcdClientOptions } from "../../../client/etcd-client.ts";
@@ -36,6 +37,8 @@ import type {
 export interface ClusterSourceOptions extends Pick<EtcdClientOptions, "auth" | "tls"> {
   /** Uses serializable reads, which one member serves from its local data, even without a quorum. */
   readonly serializable?: boolean | undefined;
+  /** Reading a user's roles needs a quorum. Without one, only the ranges that were viewed count as readable. */
+  readonly lacksQuorum?: boolean | undefined;
 }
 
 /**
@@ -52,6 +55,7 @@ export class ClusterSource implements Source {
   readonly warnings: readonly string[] = [];
   readonly client: EtcdClient;
   readonly #options: ClusterSourceOptions;
+  readonly #viewed: KeySpan[] = [];
   #reportsProgressEarly: boolean | undefined = undefined;
 
   /** The caller owns the client and must close it. */
@@ -60,18 +64,30 @@ export class ClusterSource implements Source {
     this.#options = options;
   }
 
+  get lacksQuorum(): boolean {
+    return this.#options.lacksQuorum === true;
+  }
+
   async view(span: KeySpan, { signal }: Cancellable = {}): Promise<SourceView> {
     const probe = { ...this.#read({ signal }), limit: 1, keysOnly: true };
     const revisionOf = async (part: KeySpan): Promise<number> =>
       (await this.client.range(selectorOf(part), probe)).header.revision;
     try {
-      return { revision: await revisionOf(span), spans: [span], isPartial: false };
+      const revision = await revisionOf(span);
+      if (this.lacksQuorum) this.#viewed.push(span);
+      return { revision, spans: [span], isPartial: false };
     } catch (error) {
       if (!(error instanceof EtcdError) || error.kind !== "PermissionDenied") throw error;
       const spans = coveredParts(span, await this.#readableSpans({ signal }));
       if (spans.length === 0) throw error;
       return { revision: await revisionOf(spans[0]!), spans, isPartial: true };
     }
+  }
+
+  /** Returns a member's response header. Unlike its status, that needs no permission beyond reading some key. */
+  async header(): Promise<ResponseHeader> {
+    const { spans } = await this.view(ALL_KEYS);
+    return (await this.client.range(selectorOf(spans[0]!), { ...this.#read({}), limit: 1, keysOnly: true })).header;
   }
 
   async *entries(span: KeySpan, options: EntriesOptions = {}): AsyncIterable<Entry> {
@@ -206,6 +222,7 @@ export class ClusterSource implements Source {
 
   /** Returns the key ranges that the user may read. etcd allows every user to read their own roles. */
   async #readableSpans(options: Cancellable): Promise<KeySpan[]> {
+    if (this.lacksQuorum) return this.#viewed;
     const { auth } = this.client;
     const user = userOf(this.#options);
     const roles = user === undefined ? [] : await undefinedOnError("UserNotFound", auth.rolesOfUser(user, options));

@@ -10,7 +10,7 @@ export interface Outage {
   readonly hasMember: boolean;
 }
 
-/** `member` is the same cluster with serializable reads. Returns undefined if it responds, even with a refusal. */
+/** `member` is the same cluster, read without a quorum. Returns undefined if it responds, even with a refusal. */
 export async function outageOf(cluster: Source, member: Source): Promise<Outage | undefined> {
   const error = await failureOf(cluster);
   if (error === undefined) return undefined;

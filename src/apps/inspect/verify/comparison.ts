@@ -5,7 +5,7 @@
  * returns no hash, every key is compared, with its value, revisions, version and lease.
  */
 
-import { equalBytes, latin1 } from "../../../base/bytes.ts";
+import { latin1 } from "../../../base/bytes.ts";
 import { KeyValue } from "../../../base/proto/generated/kv.ts";
 import { rawText } from "../../../base/text/raw-text.ts";
 import { EtcdError } from "../../../client/errors.ts";
@@ -14,7 +14,7 @@ import type { ReplayedDatabase } from "../../../etcd/member/bootstrap/replayed-d
 import { FROM_KEY } from "../../../etcd/state/mvcc/ordered-keys.ts";
 import { ClusterSource } from "../source/cluster-source.ts";
 import { ALL_KEYS } from "../source/key-span.ts";
-import type { Entry } from "../source/source.ts";
+import { isSameEntry } from "../source/shared-past.ts";
 import { hashOf } from "./trial-restore.ts";
 
 /** A member reads its whole database for a hash, which can take longer than other calls may. */
@@ -77,9 +77,4 @@ async function keyDifference({ store, revision }: ReplayedDatabase, client: Etcd
     if (isLive) ownKeys++;
   });
   return ownKeys === clusterKeys ? undefined : `it has ${ownKeys} keys, and the cluster ${clusterKeys}`;
-}
-
-function isSameEntry(own: Entry, theirs: Entry): boolean {
-  const fields = ["createRevision", "modRevision", "version", "lease"] as const;
-  return fields.every((field) => own[field] === theirs[field]) && equalBytes(own.value, theirs.value);
 }

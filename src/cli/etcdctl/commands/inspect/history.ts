@@ -64,10 +64,9 @@ async function withTimes(
   versions: readonly KeyVersion[],
 ): Promise<readonly KeyVersion[]> {
   if (url === "") return versions;
-  const { archivedTimes } = await import("../../../../apps/inspect/archive-times.ts");
   try {
     const revisions = versions.map(({ entry }) => entry.modRevision);
-    const times = await archivedTimes((await inspection.cluster()).client, url, revisions);
+    const times = await (await inspection.backed()).requiredTimesOf(revisions);
     return versions.map((version) => ({ ...version, timeMs: times.get(version.entry.modRevision) }));
   } catch (error) {
     if (!(error instanceof ToolError)) throw error;

@@ -52,9 +52,10 @@ export interface SourceChoice extends Pick<OpenOptions, "revision" | "appliesCom
 
 const HINTS: Partial<Record<EtcdError["kind"], string>> = {
   Compacted: OLDER_SOURCE_HINT,
-  CallTimeout: "check --endpoints, or raise --command-timeout. --from reads a snapshot or a backup without a cluster.",
+  CallTimeout: "check --endpoints, or raise --command-timeout.",
 };
 
+const FROM_HINT = "--from reads a snapshot or a backup without a cluster.";
 const DOWN_HINT = "If the cluster is down, give its backup with --backup-url, or a stopped data directory with --from.";
 
 export class Inspection {
@@ -80,7 +81,7 @@ export class Inspection {
     try {
       await work(inspection);
     } catch (error) {
-      throw (await inspection.#compactedExit(error)) ?? (await exitFor(error, inspection.#clientOptions));
+      throw (await inspection.#compactedExit(error)) ?? (await inspection.#exitFor(error));
     } finally {
       inspection.#progress.end();
       for (const opened of inspection.#opened) await opened.close();
@@ -115,6 +116,13 @@ export class Inspection {
       this.#opened.push(this.#cluster.client);
     }
     return this.#cluster;
+  }
+
+  /** Returns the cluster, or one member if there is no quorum. */
+  async survivingCluster(): Promise<ClusterSource> {
+    const error = await this.#fallBackToMember();
+    if (error !== undefined) throw error;
+    return await this.cluster();
   }
 
   async loadReader(): Promise<LoadReader> {
@@ -200,21 +208,34 @@ export class Inspection {
     return source;
   }
 
-  /** Returns true if the backup must replace the cluster. Without a quorum, one member is read from now on. */
+  /** Returns true if the backup must replace the cluster. */
   async #checkCluster(): Promise<boolean> {
-    const cluster = await this.cluster();
-    const member = new ClusterSource(cluster.client, { ...this.#clientOptions, serializable: true });
-    const outage = await outageOf(cluster, member);
-    if (outage === undefined) return false;
-    if (outage.hasMember) {
-      this.warn("the cluster has no quorum, so one member is read, which may lack the newest changes");
-      this.#cluster = member;
-      return false;
-    }
-    if (!this.#invocation.flags.changed("backup-url"))
-      throw await exitFor(outage.error, this.#clientOptions, DOWN_HINT);
-    this.warn(`the cluster does not respond, so only its backup is read: ${outage.error.message}`);
+    const error = await this.#fallBackToMember();
+    if (error === undefined) return false;
+    if (!this.#invocation.flags.changed("backup-url")) throw await this.#exitFor(error, DOWN_HINT);
+    this.warn(`the cluster does not respond, so only its backup is read: ${error.message}`);
     return true;
+  }
+
+  /** Without a quorum, one member is read from now on. Returns the cluster's error if no member responds either. */
+  async #fallBackToMember(): Promise<EtcdError | undefined> {
+    const cluster = await this.cluster();
+    const member = new ClusterSource(cluster.client, { ...this.#clientOptions, serializable: true, lacksQuorum: true });
+    const outage = await outageOf(cluster, member);
+    if (!outage?.hasMember) return outage?.error;
+    this.warn("the cluster has no quorum, so one member is read, which may lack the newest changes");
+    this.#cluster = member;
+    return undefined;
+  }
+
+  async #exitFor(error: unknown, more?: string): Promise<unknown> {
+    if (!(error instanceof EtcdError)) return toolExit(error, SILENT_LOGGER);
+    const cause = error.cause instanceof EtcdError ? `: ${error.cause.message}` : "";
+    const unreachable = this.#clientOptions && (await unreachableHint(error, this.#clientOptions));
+    const offersFrom = error.kind === "CallTimeout" && this.#invocation.flags.lookup("from") !== undefined;
+    const hints = unreachable === undefined ? [HINTS[error.kind], offersFrom && FROM_HINT] : [unreachable];
+    const hint = [...hints, more].filter(Boolean).join(" ") || undefined;
+    return new CommandExit(ExitCode.Error, terminalText(error.message + cause), hint);
   }
 
   #readOptions(): Pick<OpenOptions, "identityFiles" | "onProgress" | "onReplay" | "onWarning"> {
@@ -247,15 +268,4 @@ async function salvageOptions(flags: Invocation["flags"], locationFlag: string):
   // one gets a separate report file.
   const isSecond = path !== "" && locationFlag !== "from" && flags.changed("from");
   return { entryCheck, reportPath: isSecond ? `${path}.${locationFlag}` : path };
-}
-
-async function exitFor(error: unknown, options: FlagClientOptions | undefined, more?: string): Promise<unknown> {
-  if (!(error instanceof EtcdError)) return toolExit(error, SILENT_LOGGER);
-  const cause = error.cause instanceof EtcdError ? `: ${error.cause.message}` : "";
-  const hint = (options && (await unreachableHint(error, options))) ?? HINTS[error.kind];
-  return new CommandExit(
-    ExitCode.Error,
-    terminalText(error.message + cause),
-    [hint, more].filter(Boolean).join(" ") || undefined,
-  );
 }

@@ -35,7 +35,7 @@ export async function runTop(invocation: Invocation): Promise<void> {
     throw badArgs("--interval must be between 100ms and 24h");
   const limit = flags.number("limit") || Number.POSITIVE_INFINITY;
   await Inspection.run(invocation, async (inspection) => {
-    const source = await inspection.cluster();
+    const source = await inspection.survivingCluster();
     const meter = new ActivityMeter(await groupingOf(source, groups));
     const view = await source.view(prefixSpan(groups.prefix ?? ""));
     const loads = await inspection.loadReader();
@@ -43,7 +43,8 @@ export async function runTop(invocation: Invocation): Promise<void> {
     void loads.read();
     const stop = new AbortController();
     const { signal } = stop;
-    let isConnected = true;
+    // A member without a leader refuses watches.
+    let isConnected = !source.lacksQuorum;
     const printReports = async (): Promise<void> => {
       for (let left = flags.number("count") || Number.POSITIVE_INFINITY; left > 0; left--) {
         const startMs = clock.now();
@@ -64,7 +65,8 @@ export async function runTop(invocation: Invocation): Promise<void> {
         const clients = clientsText(load, format, whole.clients.length > limit);
         inspection.print(format === "json" ? jsonLine(report) : reportText(report, { format, by: groups.by, clients }));
       }
-      if (!isConnected) throw new CommandExit(ExitCode.Error, "the connection is lost, so the report lacks writes");
+      const cause = source.lacksQuorum ? "the cluster has no quorum" : "the connection is lost";
+      if (!isConnected) throw new CommandExit(ExitCode.Error, `${cause}, so the report lacks writes`);
     };
     const following = followChanges(source, view, {
       signal,
