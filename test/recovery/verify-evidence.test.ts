@@ -120,6 +120,41 @@ test("it fails for a cluster with other data, with another ID, or that is down",
   assert.equal((await verify(saved, ...live, "--upload-wait=0s")).comparison?.isEqual, false);
 });
 
+test("an older state that equals the cluster's does not prove that the backup has the later writes", async (t) => {
+  const { url, cluster, client, live } = await backedUp(t);
+  const at = `--at=${(await verify(url, ...live)).restored!.time}`;
+  for (let i = 0; i < 6; i++) await client.put("/lost", "");
+  for (const role of ["a", "b", "c"]) await client.auth.addRole(role);
+  assert.partialDeepStrictEqual(await verify(url, ...live, "--to-revision=3"), {
+    ok: true,
+    comparison: { revision: 3 },
+    newestComparison: { revision: 10, isEqual: true },
+    cluster: { isArchived: true },
+  });
+  await cluster.stopMember(0);
+  rmSync(cluster.members[0]!.dataDir, { recursive: true });
+  await cluster.startMember(0, { backupUrl: "" });
+  await using fork = new EtcdClient({ endpoints: cluster.members[0]!.clientUrl, timeoutMs: 60_000 });
+  for (const key of ["/app/a", "/app/b", "/other/c"]) await fork.put(key, "value");
+  for (const problem of [/not reached the backup's revision 10/, /differs from the cluster at revision 10/]) {
+    for (let i = 0; i < 3; i++) await fork.put("/new", "");
+    const report = await verify(url, ...live, at, "--max-age=1ms", "--upload-wait=0s");
+    assert.deepEqual([report.comparison?.isEqual, report.cluster?.isArchived], [true, false]);
+    assert.match(report.problems.join(), problem);
+    assert.match(report.problems.join(), /exceeds --max-age/);
+  }
+});
+
+test("the guide's command works with etcdctl's variables, and JSON names a conflict with one", async (t) => {
+  const { url, cluster } = await backedUp(t);
+  const endpoints = `${cluster.members[0]!.clientUrl},${cluster.members[0]!.clientUrl}`;
+  process.env.ETCDCTL_ENDPOINTS = endpoints;
+  t.after(() => delete process.env.ETCDCTL_ENDPOINTS);
+  assert.ok((await verify(url, "--endpoints", endpoints, "--command-timeout=60s")).comparison?.isEqual);
+  const { problems } = await verify(url, "--endpoints", cluster.members[0]!.clientUrl);
+  assert.match(problems.join(), /--endpoints conflicts with ETCDCTL_ENDPOINTS/);
+});
+
 test("an encrypted backup needs its key, and a login the right to read all keys", async (t) => {
   const identity = await generateX25519Identity();
   const { folder, url, client, live } = await backedUp(t, {

@@ -45,3 +45,14 @@ export function historyOf(flags: FlagSet): string | undefined {
 export function givenArchiveFlag(flags: FlagSet): string | undefined {
   return ARCHIVE_FLAGS.find(({ name }) => flags.changed(name))?.name;
 }
+
+export function requireAtMostOne(flags: FlagSet, names: readonly string[]): void {
+  const given = names.filter((name) => flags.changed(name));
+  if (given.length > 1) throw new ToolError(`--${given.join(" and --")} cannot be combined`, ExitCode.BadArgs);
+}
+
+export function givenNumber(flags: FlagSet, name: string): number | undefined {
+  if (!flags.changed(name)) return undefined;
+  if (flags.bigint(name) <= Number.MAX_SAFE_INTEGER) return flags.number(name);
+  throw new ToolError(`--${name} must be at most ${Number.MAX_SAFE_INTEGER}`, ExitCode.BadArgs);
+}

@@ -39,7 +39,7 @@ import { ExitCode } from "../cobra/program.ts";
 import { expectsNewest, isOneStep, requestedBump, usualBackup } from "../etcdutl/member-flags.ts";
 import { etcdOptions, identityFlags, newestCheck, oneStepOptions } from "../etcdutl/one-step-options.ts";
 import { copyToStdout, TERMINAL_OUTPUT_ERROR } from "../print/binary-output.ts";
-import { historyOf, withArchive } from "./archive-flags.ts";
+import { givenNumber, historyOf, requireAtMostOne, withArchive } from "./archive-flags.ts";
 import { resultFormat, withProgress } from "./backup-output.ts";
 import { repeatedCommand, withHistoryCommands } from "./history-commands.ts";
 
@@ -122,17 +122,6 @@ function alternativePaths(flags: FlagSet, written: string, history: string): Rec
   if (flags.changed("output")) return { output: beside(written) };
   const walDir = flags.text("wal-dir");
   return { "data-dir": beside(written), ...(walDir !== "" && { "wal-dir": beside(walDir) }) };
-}
-
-function requireAtMostOne(flags: FlagSet, names: readonly string[]): void {
-  const given = names.filter((name) => flags.changed(name));
-  if (given.length > 1) throw new ToolError(`--${given.join(" and --")} cannot be combined`, ExitCode.BadArgs);
-}
-
-function givenNumber(flags: FlagSet, name: string): number | undefined {
-  if (!flags.changed(name)) return undefined;
-  if (flags.bigint(name) <= Number.MAX_SAFE_INTEGER) return flags.number(name);
-  throw new ToolError(`--${name} must be at most ${Number.MAX_SAFE_INTEGER}`, ExitCode.BadArgs);
 }
 
 /**

@@ -43,6 +43,14 @@ export const VERIFY_FLAGS: readonly FlagSpec[] = [
     usage: `Restore and report this time in place of the newest state: ${MOMENT_FORMS}`,
   },
   {
+    name: "to-revision",
+    aliases: ["rev"],
+    refusesSecondValue: true,
+    kind: "uint64",
+    default: "0",
+    usage: "Restore and report this revision in place of the newest state",
+  },
+  {
     name: "max-age",
     kind: "longDuration",
     default: "0s",

@@ -29,10 +29,12 @@ export interface Evidence {
   readonly cluster?: {
     readonly clusterId: string;
     readonly revision: number;
-    /** Whether the backup has the writes up to `revision`. Absent for scheduled snapshots. */
+    /** Whether equal data proves that the backup has the writes up to `revision`. Absent for scheduled snapshots. */
     readonly isArchived: boolean | undefined;
   };
   readonly comparison?: Comparison;
+  /** The comparison of the newest state, if `comparison` is of an older one. */
+  readonly newestComparison?: Comparison;
 }
 
 export interface Report extends ObjectReport, Evidence {
@@ -49,11 +51,12 @@ const LEVELS = {
 const KINDS_MAX = 100;
 
 export function reportLines(report: Report, url: string): string[] {
-  const { restored, newest, cluster, comparison } = report;
+  const { restored, newest, cluster, comparison, newestComparison } = report;
   const lines = restored === undefined ? [] : restoredLines(restored);
   if (newest !== undefined) lines.push(row("newest", `${pointOf(newest)}, ${ageText(newest.ageMs)} old`));
   if (cluster !== undefined) lines.push(row("cluster", clusterText(cluster)));
   if (restored !== undefined) lines.push(row("compared", comparisonText(comparison, restored)));
+  if (newestComparison !== undefined) lines.push(row("", comparisonText(newestComparison, newestComparison)));
   const warnings = restored?.warnings.filter((warning) => !report.problems.includes(warning)) ?? [];
   lines.push(...firstLines("warning", warnings), ...firstLines("problem", report.problems));
   lines.push(...firstLines("ignored foreign object", report.foreign));
@@ -98,11 +101,11 @@ function clusterText({ clusterId, revision, isArchived }: NonNullable<Evidence["
   const state =
     isArchived === undefined
       ? "writes after the last snapshot are in no backup"
-      : `the backup ${isArchived ? "has all its writes up to there" : "is behind"}`;
+      : `the backup ${isArchived ? "has all its writes up to there" : "is not proven to have its writes"}`;
   return `${clusterId} at revision ${revision}; ${state}`;
 }
 
-function comparisonText(comparison: Comparison | undefined, restored: Restored): string {
+function comparisonText(comparison: Comparison | undefined, restored: Pick<Restored, "revision">): string {
   if (comparison === undefined) return "not with a cluster";
   const { revision, isEqual, hashes, detail } = comparison;
   const onward =

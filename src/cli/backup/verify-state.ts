@@ -20,7 +20,7 @@ import type { ToolEnvironment } from "../../etcd/disk/tool-environment.ts";
 import type { Archive } from "../../recovery/backup/archive/archive.ts";
 import { momentText, pointText } from "../../recovery/backup/moment.ts";
 import type { ProgressOptions } from "../../recovery/backup/restore/log-replay.ts";
-import { listAndPlan } from "../../recovery/backup/restore/restore-plan.ts";
+import { listAndPlan, type RestoreTarget } from "../../recovery/backup/restore/restore-plan.ts";
 import { type FlagClientOptions, unreachableHint } from "../etcdctl/connection/flag-client.ts";
 import { ageText, type Evidence } from "./verify-report.ts";
 
@@ -29,8 +29,9 @@ export interface StateRequest extends ProgressOptions {
   readonly archive: Archive;
   readonly history: string | undefined;
   readonly restores: boolean;
-  /** The time to restore. Default: the newest state. */
+  /** The time or the revision to restore. Default: the newest state. */
   readonly timeMs: number | undefined;
+  readonly revision: number | undefined;
   readonly ageMsMax: number | undefined;
   readonly cluster: Cluster | undefined;
 }
@@ -39,6 +40,8 @@ export interface Cluster extends Pick<CheckOptions, "uploadWaitMs"> {
   readonly client: EtcdClient;
   readonly options: FlagClientOptions;
 }
+
+type Trial = Pick<Evidence, "restored" | "comparison">;
 
 const NOT_COMPARED = "not compared with the cluster";
 
@@ -58,26 +61,45 @@ export class StateCheck {
     const { restores, ageMsMax } = this.#request;
     const cluster = this.#cluster;
     const uploads = cluster && (await this.#attempt(NOT_COMPARED, () => this.#checkUploads(cluster)));
+    const trial = restores ? await this.#restore(this.#target(uploads), uploads) : {};
+    this.#add(trial);
+    if (uploads !== undefined) {
+      const { history, revision, isComplete } = uploads;
+      const isArchived = isComplete && (await this.#proveArchived(uploads, trial));
+      this.#add({ cluster: { clusterId: history.clusterId, revision, isArchived } });
+    }
     if (ageMsMax !== undefined) await this.#attempt("the age is unknown", () => this.#checkAge(ageMsMax, uploads));
-    if (restores)
-      await this.#attempt("not restored", () =>
-        withTemporaryDirectory((folder) => this.#restore(`${folder}/db`, uploads)),
-      );
   }
 
   async #checkUploads(cluster: CheckOptions): Promise<Uploads> {
     const uploads = await awaitUploads(cluster);
-    const { history, revision, isComplete } = uploads;
-    this.#add({ cluster: { clusterId: history.clusterId, revision, isArchived: isComplete } });
-    if (isComplete === false) this.problems.push(missingWritesText(uploads, cluster.uploadWaitMs));
+    if (uploads.isComplete === false) this.problems.push(missingWritesText(uploads, cluster.uploadWaitMs));
     return uploads;
+  }
+
+  #target(uploads: Uploads | undefined): RestoreTarget {
+    const { history, timeMs, revision } = this.#request;
+    const isNewest = timeMs === undefined && revision === undefined;
+    return { history: history ?? (isNewest ? uploads?.history.id : undefined), timeMs, revision };
+  }
+
+  /**
+   * A cluster that was started from older data reuses revision numbers, so only equal data shows that the backup has
+   * its writes. If the requested state is too old to show that, the newest state is restored and compared as well.
+   */
+  async #proveArchived(uploads: Uploads, { restored, comparison }: Trial): Promise<boolean> {
+    if (comparison?.isEqual !== true) return false;
+    if (restored?.history === uploads.history.id && comparison.revision >= uploads.revision) return true;
+    const newest = (await this.#restore({ history: uploads.history.id }, uploads)).comparison;
+    if (newest !== undefined) this.#add({ newestComparison: newest });
+    return newest?.isEqual === true;
   }
 
   async #checkAge(ageMsMax: number, uploads: Uploads | undefined): Promise<void> {
     const { environment, archive, history = uploads?.history.id, onProgress } = this.#request;
     const { point, history: planned } = await listAndPlan(archive, { history }, onProgress);
     // An idle cluster records the time only once a minute. If the backup has every write, its end is the current state.
-    const isCurrent = uploads?.isComplete === true && uploads.history.id === planned.id;
+    const isCurrent = this.evidence.cluster?.isArchived === true && uploads?.history.id === planned.id;
     const ageMs = isCurrent ? 0 : environment.clock.wallNow() - point.timeMs;
     this.#add({ newest: { time: momentText(point.timeMs), revision: point.revision, ageMs: Math.max(0, ageMs) } });
     const newest = `the newest state, ${pointText(point)},`;
@@ -85,22 +107,23 @@ export class StateCheck {
     if (-ageMs > ageMsMax) this.problems.push(`${newest} is in the future, so a clock is wrong and its age is unknown`);
   }
 
-  async #restore(path: string, uploads: Uploads | undefined): Promise<void> {
-    const { environment, archive, timeMs, onProgress } = this.#request;
-    const history = this.#request.history ?? (timeMs === undefined ? uploads?.history.id : undefined);
-    const plan = await listAndPlan(archive, { history, timeMs }, onProgress);
-    const trial = await TrialRestore.run({ environment, archive, plan, path, onProgress });
-    this.#add({ restored: trial.restored });
-    await withClosing(trial, async () => {
-      if (uploads === undefined) return;
-      const comparison = await this.#attempt(NOT_COMPARED, () => compareTrial(trial, uploads, this.#cluster!));
-      if (comparison === undefined) return;
-      this.#add({ comparison });
-      if (!comparison.isEqual)
-        this.problems.push(
-          `the backup differs from the cluster at revision ${comparison.revision}: ${comparison.detail}`,
-        );
-    });
+  /** Whatever is missing from the result, or differs, has been added to the problems. */
+  async #restore(target: RestoreTarget, uploads: Uploads | undefined): Promise<Trial> {
+    const { environment, archive, onProgress } = this.#request;
+    const restoreIn = async (folder: string): Promise<Trial> => {
+      const plan = await listAndPlan(archive, target, onProgress);
+      const trial = await TrialRestore.run({ environment, archive, plan, path: `${folder}/db`, onProgress });
+      const comparison = await withClosing(trial, async () => uploads && (await this.#compare(trial, uploads)));
+      return { restored: trial.restored, ...(comparison && { comparison }) };
+    };
+    return (await this.#attempt("not restored", () => withTemporaryDirectory(restoreIn))) ?? {};
+  }
+
+  async #compare(trial: TrialRestore, uploads: Uploads): Promise<Evidence["comparison"]> {
+    const result = await this.#attempt(NOT_COMPARED, () => compareTrial(trial, uploads, this.#cluster!));
+    if (result?.isEqual === false)
+      this.problems.push(`the backup differs from the cluster at revision ${result.revision}: ${result.detail}`);
+    return result;
   }
 
   #add(evidence: Evidence): void {

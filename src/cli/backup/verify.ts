@@ -14,7 +14,7 @@ import { type VerifyOptions, verifyHistory } from "../../recovery/backup/restore
 import type { Invocation } from "../cobra/command.ts";
 import { FlagSet } from "../cobra/flag-set.ts";
 import { clientOptions } from "../etcdctl/connection/flag-client.ts";
-import { historyOf, withArchive } from "./archive-flags.ts";
+import { givenNumber, historyOf, requireAtMostOne, withArchive } from "./archive-flags.ts";
 import { resultFormat, withProgress } from "./backup-output.ts";
 import { CLUSTER_FLAGS, COMPARING_FLAGS } from "./verify-flags.ts";
 import { type ObjectReport, type Report, reportLines } from "./verify-report.ts";
@@ -40,6 +40,8 @@ async function check(
 ): Promise<Omit<Report, "ok" | "checkedAt"> & { readonly isDamaged: boolean }> {
   const { args, flags } = invocation;
   const history = historyOf(flags);
+  requireAtMostOne(flags, ["at", "to-revision"]);
+  const revision = givenNumber(flags, "to-revision");
   const timeMs = flags.changed("at") ? parseMoment(flags.text("at"), environment.clock.wallNow()) : undefined;
   const ageMsMax = flags.changed("max-age") ? flags.durationMs("max-age") : undefined;
   if (ageMsMax !== undefined && ageMsMax <= 0) throw new ToolError("--max-age must be positive", ExitCode.BadArgs);
@@ -51,8 +53,9 @@ async function check(
     const objects = await (replays ? withTemporaryDirectory((directory) => objectsIn(`${directory}/db`)) : objectsIn());
     // Rivals have no single newest state to report. The replay has covered them all, and a warning names them.
     const hasNewest = history !== undefined || objects.heads.length === 1;
-    const restores = timeMs !== undefined || cluster !== undefined || (replays && hasNewest);
-    const state = new StateCheck({ environment, archive, history, restores, timeMs, ageMsMax, cluster, onProgress });
+    const restores = (timeMs ?? revision) !== undefined || cluster !== undefined || (replays && hasNewest);
+    const target = { history, timeMs, revision };
+    const state = new StateCheck({ environment, archive, ...target, restores, ageMsMax, cluster, onProgress });
     await state.run();
     const problems = [...objects.problems, ...state.problems];
     return { ...objects, ...state.evidence, problems, isDamaged: objects.problems.length > 0 };

@@ -1,4 +1,4 @@
-/** An operator's four questions under a real control plane with mutual TLS, each answered by a command of the guides. */
+/** An operator's four questions under a real control plane with mutual TLS, each answered by a guide's command. */
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -103,10 +103,7 @@ testEachKubernetes("one command answers each question of an operator", { timeout
 
   plane.must(["create", "clusterrolebinding", "debug", "--clusterrole=cluster-admin", "--user=guest"]);
   plane.must(["delete", "clusterrolebinding", "debug"]);
-  const verify = guide("backup", "Prove that it restores")[0]!
-    .replace("URL --identity backup-key.txt", archive)
-    .replace("https://10.0.0.1:2379", urls[0]!)
-    .replace(/^/, "unset ETCDCTL_ENDPOINTS ETCDCTL_CACERT ETCDCTL_CERT ETCDCTL_KEY; ");
+  const verify = guide("backup", "Prove that it restores")[0]!.replace("URL --identity backup-key.txt", archive);
 
   await t.test("does the backup restore?", async () => {
     const text = await paste(verify, 0);

@@ -34,7 +34,7 @@ export interface Uploads {
   readonly end: Point;
   /** The cluster's revision when the wait began. */
   readonly revision: number;
-  /** True if the archive has all that the cluster had then. Undefined for snapshots, which do not follow writes. */
+  /** True if the archive has reached that position, with whatever data. Undefined for snapshots, which follow none. */
   readonly isComplete: boolean | undefined;
 }
 

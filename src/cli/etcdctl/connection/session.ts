@@ -216,7 +216,10 @@ function applyEnvironment(invocation: Invocation, globalFlags: FlagSet): void {
       // DIVERGES: etcd's etcdctl rejects a variable and a flag together even if their values are equal.
       if (flag.hasValue(value)) continue;
       logVariable("fatal", variable, SHADOWED);
-      throw new CommandExit(ExitCode.Error, undefined);
+      // The line above is all that etcd prints. The message is for commands that report their failure as JSON.
+      const exit = new CommandExit(ExitCode.Error, undefined);
+      exit.message = `--${name} conflicts with ${variable}: drop the flag, or unset the variable`;
+      throw exit;
     }
     const refusal = flags.set(name, value);
     if (refusal !== undefined && name === "endpoints") throw badArgs(`${variable}: ${refusal}`);
