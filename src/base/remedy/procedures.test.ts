@@ -1,7 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ProblemError, problem, problemOf, remedyFields, remedyLines, withLead } from "./problem.ts";
-import { checkVolume, moveAside, readmit, recoverCluster, replaceMember, restoreCommand } from "./procedures.ts";
+import {
+  checkVolume,
+  type JoinFacts,
+  moveAside,
+  readmit,
+  recoverCluster,
+  replaceMember,
+  restoreCommand,
+} from "./procedures.ts";
 
 const member = { name: "a", dataDir: "/my data", peerUrls: ["http://a:2380"] };
 const files = { member: { path: "/data/member", siblings: ["member"] } };
@@ -20,6 +28,14 @@ test("a replacement asks for its flags before the move, and leaves a separate WA
     "mkdir /wal/damaged2 && mv /wal/1.wal /wal/2.wal /wal/damaged2 && mv /data/member /data/member.damaged",
   );
   assert.match(fields["next-step"]!, /^first add `--join=http:\/\/b:2379 --join-replace` .*`mkdir .*Start it again$/);
+});
+
+test("a replacement names the flags for a login, unless it is known which it needs", () => {
+  for (const known of [files, undefined]) {
+    const text = (join: JoinFacts): string => remedyFields(replaceMember(member, join, known))["next-step"]!;
+    assert.match(text({}), /if users are enabled, also --join-cert .* or --join-user=root/);
+    for (const join of [{ credentials: [] }, { isAuto: true }]) assert.doesNotMatch(text(join), /users/);
+  }
 });
 
 test("a removed member is told to add only the flags that it lacks", () => {

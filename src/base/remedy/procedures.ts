@@ -25,7 +25,7 @@ export interface BackupPlace {
 export interface JoinFacts {
   /** Client URLs of other voters. */
   readonly urls?: readonly string[];
-  /** The --join-* flags with which it logs in. */
+  /** The --join-* flags with which it logs in. Undefined if it is unknown whether it needs any. */
   readonly credentials?: readonly string[];
   /** True if its flags already have --join. */
   readonly isSet?: boolean;
@@ -74,7 +74,7 @@ function restartEmpty({ member, wal }: MemberFiles, label: string, flags: readon
     const folder = `${wal.path}/${freeName(label, wal.names)}`;
     commands.unshift(changing`mkdir ${folder}`, changing`mv ${segments} ${folder}`);
   }
-  const first = `First add \`${shellCommand(flags)}\` to its flags${fileNote(join)}. Then move`;
+  const first = `First add \`${shellCommand(flags)}\` to its flags${fileNote(join)}${loginNote(join)}. Then move`;
   const text = `${flags.length === 0 ? "Move" : first} its files aside:`;
   return [{ text, command: commands[0]!, andThen: commands.slice(1) }, { text: "Start it again." }];
 }
@@ -85,6 +85,11 @@ function joinFlag({ urls = [], isSet }: JoinFacts): string[] {
 
 function fileNote({ mayHaveFile }: JoinFacts): string {
   return mayHaveFile === true ? " (in a configuration file, write `join: URL` and `join-replace: true`)" : "";
+}
+
+function loginNote({ credentials }: JoinFacts): string {
+  if (credentials !== undefined) return "";
+  return " (if users are enabled, also --join-cert and --join-key with root's certificate, or --join-user=root and --join-password-file)";
 }
 
 /**
@@ -104,7 +109,7 @@ export function replaceMember(member: MemberPlace, join: JoinFacts, files?: Memb
     ];
   return [
     {
-      text: `Start etcd-ts in its place on an empty data directory, with its usual flags and these${fileNote(join)}:`,
+      text: `Start etcd-ts in its place on an empty data directory, with its usual flags and these${fileNote(join)}${loginNote(join)}:`,
       command: changing`etcd ${identityFlags(member)} ${flags}`,
     },
   ];

@@ -14,7 +14,8 @@ import { redactUrls } from "./options/secrets.ts";
 
 export type PlaceSettings = Pick<ServerConfig, "name" | "dataDir" | "walDir" | "advertisePeerUrls">;
 export type BackupSettings = Pick<ServerConfig, "backupUrl" | "backupRecipients" | "backupIdentityFile">;
-export type JoinSettings = Pick<ServerConfig, "autoBootstrap" | "join" | "configFile" | "advertiseClientUrls">;
+export type JoinSettings = Pick<ServerConfig, "autoBootstrap" | "join" | "configFile" | "advertiseClientUrls"> &
+  Partial<Pick<ServerConfig, "joinUser" | "joinCert">>;
 
 export function memberPlace(config: PlaceSettings): MemberPlace {
   return {
@@ -40,6 +41,7 @@ export function joinFacts(config: JoinSettings, clientUrls: readonly string[] = 
   const own = urlTexts(config.advertiseClientUrls);
   return {
     urls: clientUrls.filter((url) => !own.includes(url)),
+    ...(Boolean(config.joinUser || config.joinCert) && { credentials: [] }),
     isSet: config.join.length > 0,
     isAuto: config.autoBootstrap,
     mayHaveFile: (config.configFile ?? "") !== "",
