@@ -60,6 +60,17 @@ export interface ClientGroup {
   readonly listed: readonly ClientCertificate[];
 }
 
+/** A certificate with which a host has connected. Times are ages, so that the members' clocks need not agree. */
+export interface RecentClient extends CertificateSummary {
+  readonly host: string;
+  readonly anchor?: string | undefined;
+  /** The ages of the starts of its first and its latest connection. */
+  readonly firstConnectAgeMs: number;
+  readonly lastConnectAgeMs: number;
+  /** The time since its last connection ended. Absent while one is open. */
+  readonly absentMs?: number | undefined;
+}
+
 export interface ListCertificatesRequest {
   /** How long the member may spend on its clients' certificates. */
   readonly budgetMs: number;
@@ -70,6 +81,9 @@ export interface MemberCertificates {
   /** The ports that use TLS. */
   readonly ports: readonly PortCertificates[];
   readonly clients: readonly ClientGroup[];
+  readonly recentClients: readonly RecentClient[];
+  /** How far back `recentClients` is complete. */
+  readonly recentMs: number;
   /** The number of clients' certificates for which the time ran out. */
   readonly uncheckedClients: number;
 }

@@ -10,6 +10,7 @@ import type { Feature } from "../../etcd/member/feature.ts";
 import type { Member } from "../../etcd/member/member.ts";
 import { certificateMethods, type MemberTls } from "./certificates/certificate-service.ts";
 import { expiryFamilies } from "./certificates/expiry-families.ts";
+import { RecentClients } from "./certificates/recent-clients.ts";
 import { LoadAccounting } from "./load-accounting.ts";
 import { OpenConnections } from "./open-connections.ts";
 
@@ -18,16 +19,23 @@ export function clientsFeature(
   parts: { readonly services: MemberServices; readonly tls: MemberTls | undefined },
 ): Feature {
   const connections = new OpenConnections();
+  const recent = new RecentClients(member.clock);
   const load = new LoadAccounting(member, parts.services, connections);
   return {
     ...load.job,
-    onConnect: (connection) => connections.add(connection),
-    onDisconnect: (connection) => connections.delete(connection),
+    onConnect: (connection) => {
+      connections.add(connection);
+      recent.onConnect(connection);
+    },
+    onDisconnect: (connection) => {
+      connections.delete(connection);
+      recent.onDisconnect(connection);
+    },
     methods: (methods) =>
       load.methods(
         new Map([
           ...methods,
-          ...certificateMethods(member, { gate: parts.services.gate, tls: parts.tls, open: connections }),
+          ...certificateMethods(member, { gate: parts.services.gate, tls: parts.tls, open: connections, recent }),
         ]),
       ),
     metrics: (families) => expiryFamilies(families, member, parts.tls),

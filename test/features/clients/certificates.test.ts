@@ -4,6 +4,7 @@ import { X509Certificate } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, beforeEach, test } from "node:test";
+import { pastClients, SIDE_BY_SIDE_MS } from "../../../src/apps/doctor/past-clients.ts";
 import { reportText } from "../../../src/apps/doctor/printer.ts";
 import { diagnose, type Report } from "../../../src/apps/doctor/report.ts";
 import { Surveyor } from "../../../src/apps/doctor/surveyor.ts";
@@ -14,6 +15,7 @@ import { EtcdClient } from "../../../src/client/index.ts";
 import { DEFAULT_SERVER_CONFIG } from "../../../src/etcd/member/config/default-config.ts";
 import { judgeClients, LISTED_MAX } from "../../../src/features/clients/certificates/connected-clients.ts";
 import { chainOf, PortFiles } from "../../../src/features/clients/certificates/port-files.ts";
+import { REMEMBERED_MAX, RecentClients } from "../../../src/features/clients/certificates/recent-clients.ts";
 import { tlsSettings } from "../../../src/wire/tls/tls-settings.ts";
 import { CertificateAuthority, type TestCertificate } from "../../support/certificate-authority.ts";
 import { LocalCluster } from "../../support/local-cluster.ts";
@@ -112,10 +114,20 @@ test("doctor shows who needs a CA before it is dropped, and who is rejected afte
   await shop.put("key", "its connection is still open");
 
   await shop.close();
+  const closed = async (): Promise<boolean> => (await doctor()).codes.at(-1) !== "client-certificate-rejected";
+  await until(closed, "a past client is no finding", LIMIT_MS);
   resetFiles();
+  const left = await doctor();
+  assert.deepEqual([left.codes, left.status], [[], "passed"]);
+  assert.match(left.text, /"old clients" \(.{24}\): needed by 1 recent client \("shop.* at 127.0.0.1, last seen 2/);
+  assert.ok(!left.text.includes("\u001b"));
+
+  const again = optionsOf(clients.issue({ commonName: "shop\u001b[2J" }), [cluster.members[1]!.clientUrl]);
+  await using renewedShop = new EtcdClient(again);
+  await renewedShop.put("key", "at another member");
   const renewed = await doctor();
   assert.deepEqual([renewed.codes, renewed.status], [[], "passed"]);
-  assert.equal(renewed.text.match(/"old \w+" \(.{24}\): needed by no member or connected client/g)?.length, 2);
+  assert.equal(renewed.text.match(/"old \w+" \(.{24}\): needed by no member or recent client/g)?.length, 2);
 });
 
 test("doctor names each cause for which peers would reject a member, in both directions", async () => {
@@ -222,6 +234,37 @@ test("many clients are counted by certificate, few are named, and the rest is le
     clients: [],
     uncheckedClients: chains.length,
   });
+});
+
+test("a member remembers a bounded number of clients for a day, and reads an issuer once", async () => {
+  let [nowMs, reads] = [0, 0];
+  const recent = new RecentClients(Object.assign(new NodeClock(), { now: () => nowMs }));
+  const [raw, issuer] = [admin.cert, clients.cert].map((pem) => new X509Certificate(pem).raw);
+  const issuers = () => {
+    reads++;
+    return [{ raw: issuer! }];
+  };
+  for (; nowMs < REMEMBERED_MAX + 5; nowMs++) {
+    const tls = { peerCommonName: "", authorized: true, peerChain: { raw: raw!, issuers } };
+    const connection = { remoteAddress: `host${nowMs}:1`, localAddress: "", tls };
+    recent.onConnect(connection);
+    recent.onDisconnect(connection);
+  }
+  const list = () => recent.list({ anchorOf: (chain) => `${chain.issuers().length} issuer` }, Number.POSITIVE_INFINITY);
+  const { clients: all } = await list();
+  assert.deepEqual([all.length, all[0]!.host, all[0]!.anchor], [REMEMBERED_MAX, "host5", "1 issuer"]);
+  assert.deepEqual([reads, recent.coveredMs], [1, nowMs - 4]);
+  nowMs += DAY_MS;
+  assert.deepEqual((await list()).clients, []);
+});
+
+test("a certificate that is in use beside a newer one of the same name counts until it stays away", () => {
+  const summary = { commonName: "root", host: "h", issuer: "", serial: "", notBeforeMs: 0, notAfterMs: 0 };
+  const newer = { ...summary, fingerprint: "new", firstConnectAgeMs: DAY_MS / 2, lastConnectAgeMs: 0 };
+  const older = (absentMs: number) => ({ ...newer, fingerprint: "old", lastConnectAgeMs: absentMs, absentMs });
+  assert.equal(pastClients([newer, older(500)], []).length, 1);
+  assert.equal(pastClients([newer, older(SIDE_BY_SIDE_MS + 1)], []).length, 0);
+  assert.equal(pastClients([{ ...newer, host: "other" }, older(SIDE_BY_SIDE_MS + 1)], []).length, 1);
 });
 
 test("bad requests are refused, and only a reader of all keys sees certificates", async () => {

@@ -222,7 +222,7 @@ describe("the guides' path under systemd", { skip }, () => {
     workstation.paste(VERIFY_STRICTLY);
     distribute(place!);
     workstation.paste(issueClients!);
-    assert.match(needs(), /"etcd-peer-ca" \(.{24}\): needed by no member or connected client/);
+    assert.match(needs(), /"etcd-peer-ca" \(.{24}\): needed by no member or recent client/);
     workstation.paste(dropOld!, "test ! -e old-cas");
     distribute(placeCas!);
     workstation.paste("if ETCDCTL_CERT=former.crt ETCDCTL_KEY=former.key etcdctl get greeting; then exit 1; fi");

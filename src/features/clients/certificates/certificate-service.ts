@@ -28,6 +28,7 @@ import { requireReaderOfAllKeys } from "../permission.ts";
 import { judgeClients } from "./connected-clients.ts";
 import { type DialerOf, tryHandshake } from "./peer-handshakes.ts";
 import { chainOf, freshDialTls, PortFiles } from "./port-files.ts";
+import type { RecentClients } from "./recent-clients.ts";
 
 /** The member's TLS, and the way to dial a peer with other options. */
 export interface MemberTls extends ServerTls {
@@ -41,9 +42,14 @@ const BUDGET_MS_MAX = 300_000;
 
 export function certificateMethods(
   member: Member,
-  parts: { readonly gate: CallGate; readonly tls: MemberTls | undefined; readonly open: Iterable<ConnectionInfo> },
+  parts: {
+    readonly gate: CallGate;
+    readonly tls: MemberTls | undefined;
+    readonly open: Iterable<ConnectionInfo>;
+    readonly recent: RecentClients;
+  },
 ): [path: string, method: GrpcMethod][] {
-  const { gate, tls, open } = parts;
+  const { gate, tls, open, recent } = parts;
   const serve = <Q>(method: typeof LIST_CERTIFICATES, handle: (request: Partial<Q>) => Promise<object>) =>
     unaryMethod(gate, { ...method, learnerMay: true }, async ({ blob }, identity) => {
       requireReaderOfAllKeys(member, identity);
@@ -55,10 +61,17 @@ export function certificateMethods(
       const ports = loadPorts(member, tls);
       const files = ports.get("client");
       const limits = { clock: member.clock, budgetMs: Math.min(Number(budgetMs) || 1000, BUDGET_MS_MAX) };
+      const endMs = member.clock.now() + limits.budgetMs;
+      const connected = files?.isLoaded ? await judgeClients(open, files, limits) : undefined;
+      const past = files?.isLoaded ? await recent.list(files, endMs) : undefined;
       return {
         memberId: idHex(member.memberId),
         ports: [...ports.values()].map(({ description }) => description),
-        ...(files?.isLoaded ? await judgeClients(open, files, limits) : { clients: [], uncheckedClients: 0 }),
+        clients: connected?.clients ?? [],
+        recentClients: past?.clients ?? [],
+        recentMs: recent.coveredMs,
+        // Most connected clients are in both lists.
+        uncheckedClients: Math.max(connected?.uncheckedClients ?? 0, past?.unchecked ?? 0),
       };
     }),
     serve<TryCertificatesRequest>(TRY_CERTIFICATES, async ({ chains = [] }): Promise<CertificateTrial> => {
