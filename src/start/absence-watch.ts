@@ -6,15 +6,15 @@
 import type { Member } from "../etcd/member/member.ts";
 import { type Job, timerJob } from "../etcd/member/upkeep/job.ts";
 import type { Round } from "./inquiry.ts";
-import type { JoinEnvironment } from "./join/join-environment.ts";
 import { probeAll, probeMembers } from "./repair/peer-search.ts";
+import type { RepairEnvironment } from "./repair/repair-environment.ts";
 import { type Absences, covers } from "./rules/absence.ts";
 import { OLD_ADDRESS_TIMEOUT_MS } from "./running-quorum.ts";
 
 const WATCH_MS = 400;
 
 export function absenceWatch(
-  environment: JoinEnvironment,
+  environment: Pick<RepairEnvironment, "clock" | "closed" | "peers">,
   member: Pick<Member, "fail" | "memberId" | "peers" | "state">,
   absences: Absences,
 ): Job {
@@ -27,6 +27,8 @@ export function absenceWatch(
     absences.observe(id, [...states.values()], clock.now());
   };
   return timerJob(clock, { periodMs: WATCH_MS }, () => {
+    // A closing server refuses probes, while its member still hands over its leadership and drains its clients.
+    if (environment.closed.aborted) return;
     for (const { id, peerURLs } of member.state.cluster.votingMembers())
       if (id === member.memberId || member.peers.activeSinceMs(id) !== undefined) absences.end(id);
       else if (!asked.has(id) && absences.isWatched(id, clock.now()))

@@ -41,7 +41,7 @@ export interface RepairArchive {
 
 export interface RepairEnvironment extends JoinEnvironment {
   /** Aborted when the server is closed. */
-  readonly closed: Pick<AbortSignal, "throwIfAborted">;
+  readonly closed: Pick<AbortSignal, "aborted" | "throwIfAborted">;
   readonly hashKv: PeerRequests["hashKv"];
   /**
    * Calls `use` with the database of `source`, a member of the same cluster as `owner`. The database comes from the

@@ -38,9 +38,10 @@ test("each error whose text is defined outside the table has a hint or is in the
     return [...calls].map((call) => call[2]!.replace(/\$\{.*?\}/g, "1"));
   });
   assert.ok(texts.length > 15, `${texts.length} texts`);
-  // grpc-go's error for a client that closes its call without sending a request.
+  // grpc-go's error for a client that closes its call without sending a request. The request for certificates
+  // is doctor's own, and never typed.
   assert.deepEqual(
-    texts.filter((text) => text !== "EOF" && !isExplained(text)),
+    texts.filter((text) => !/^(EOF$|invalid request for certificates)/.test(text) && !isExplained(text)),
     [],
   );
 });

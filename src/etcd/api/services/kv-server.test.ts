@@ -167,7 +167,7 @@ test("reads of a few keys skip ahead of queued large ranges, within their own ti
   const read = (name: string, request: RangeRequest | TxnRequest, ms = 0): void =>
     server.waitTurn(
       () => {
-        const timed = { type: "Range", request, startMs: clock.now(), executedMs: clock.now() } as TimedRead;
+        const timed = { type: "Range", request, startMs: clock.now(), executedMs: clock.now(), call: {} } as TimedRead;
         pass(ms);
         served.push(name);
         server.observe(timed, new Uint8Array(0), undefined);
@@ -228,7 +228,7 @@ test("a cancelled read does not wait for the queued large ranges", () => {
   const member = { clock, config: {}, metrics: new MemberMetrics(), slowRequests, state: { store: filledStore() } };
   const server = new MemberKvServer(member as unknown as Member);
   const request = RangeRequest.create(ALL);
-  const slow = { type: "Range", request, startMs: clock.now(), executedMs: clock.now() } as TimedRead;
+  const slow = { type: "Range", request, startMs: clock.now(), executedMs: clock.now(), call: {} } as TimedRead;
   pass(4);
   server.observe(slow, new Uint8Array(0), undefined);
   const call = new FakeCall();

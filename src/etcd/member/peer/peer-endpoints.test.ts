@@ -373,7 +373,11 @@ test("a joining member adopts the running cluster's IDs, and is rejected if the 
   };
   const windowed = await joinExistingCluster(requests(), options);
   // The cluster is being downgraded, so only a member one version above the target would be compatible.
-  assert.deepEqual(windowed, { ok: false, reason: "incompatible with current running cluster" });
+  assert.deepEqual(windowed, {
+    ok: false,
+    reason: "incompatible with current running cluster",
+    failure: "incompatible",
+  });
   node.server.refusal = etcdError("Timeout");
   const joined = await joinExistingCluster(requests(), options);
   assert.ok(joined.ok);
@@ -385,7 +389,11 @@ test("a joining member adopts the running cluster's IDs, and is rejected if the 
     ...options,
     initialCluster: new Map([...options.initialCluster, ["c", ["http://c:1"]]]),
   });
-  assert.deepEqual(unequal, { ok: false, reason: "error validating peerURLs: member count is unequal" });
+  assert.deepEqual(unequal, {
+    ok: false,
+    reason: "error validating peerURLs: member count is unequal",
+    failure: "other-members",
+  });
   const alone = await joinExistingCluster(requests(), { ...options, initialCluster: new Map([["b", [own]]]) });
   assert.ok(!alone.ok && alone.reason.startsWith("cannot fetch cluster info from peer urls"));
 });
