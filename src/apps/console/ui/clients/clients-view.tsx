@@ -44,18 +44,17 @@ function Report({ load }: { load: ClusterLoad }): VNode {
             rows={rows}
             rowKey={({ client }) => (client === undefined ? "" : clientKey(client))}
             columns={[
-              { title: "Client", cell: ({ client }) => (client ? <Identity client={client} /> : "Others") },
+              {
+                title: "Client and resources",
+                kind: "wide",
+                cell: ({ client }) => (client ? <Identity client={client} /> : "Others"),
+              },
               { title: "Time", kind: "number", cell: ({ timeShare }) => `${(100 * timeShare).toFixed(1)}%` },
               { title: "Reads/s", kind: "number", cell: (row) => row.readsPerSecond.toFixed(1) },
               { title: "Writes/s", kind: "number", cell: (row) => row.writesPerSecond.toFixed(1) },
               { title: "Sent/s", kind: "number", cell: (row) => bytesText(Math.round(row.sentBytesPerSecond)) },
               { title: "Watches", kind: "number", cell: ({ watches }) => numberText(watches) },
-              { title: "Connections", kind: "number", cell: ({ connections }) => numberText(connections) },
-              { title: "Resources", cell: ({ client }) => <Lines texts={client?.resources ?? []} /> },
-              {
-                title: "Members",
-                cell: ({ client }) => <div class="client-text">{terminalText(client?.members.join(", ") ?? "")}</div>,
-              },
+              { title: "Conns", kind: "number", cell: ({ connections }) => numberText(connections) },
             ]}
           />
           <p class="footnote">Time is the estimated share of one member's time, added over the members.</p>
@@ -65,11 +64,12 @@ function Report({ load }: { load: ClusterLoad }): VNode {
   );
 }
 
-function Identity({ client: { name, address, userAgent } }: { client: ClusterClient }): VNode {
+function Identity({ client: { name, address, userAgent, members, resources } }: { client: ClusterClient }): VNode {
   return (
     <div class="client-text">
       <strong>{terminalText(name === "" ? address : `${name} at ${address}`)}</strong>
-      <div class="muted">{terminalText(userAgent)}</div>
+      <div class="muted">{terminalText(`${userAgent} on ${members.join(", ")}`)}</div>
+      <Lines texts={resources} />
     </div>
   );
 }
@@ -78,7 +78,7 @@ function Lines({ texts }: { texts: readonly string[] }): VNode {
   return (
     <>
       {texts.map((text) => (
-        <div key={text} class="mono client-text">
+        <div key={text} class="mono">
           {terminalText(text)}
         </div>
       ))}
