@@ -73,7 +73,7 @@ describe("--join with TLS and users", { concurrency: true, skip: missing("etcd")
       await cluster.stop(joiner, "SIGKILL");
       rmSync(joiner.dataDir, { recursive: true });
       const certificate = [`--join-cert=${file("root-cert", root.cert)}`, `--join-key=${file("root-key", root.key)}`];
-      await refused(/add --join-replace/, ...certificate);
+      await refused(/"command":"etcd [^"]* --join-replace"/, ...certificate);
 
       start(joiner, joinFlag, "--join-replace", ...login("sécret"));
       await logs(joiner, "ready to serve client requests");
