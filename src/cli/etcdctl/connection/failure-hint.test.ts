@@ -38,10 +38,9 @@ test("each error whose text is defined outside the table has a hint or is in the
     return [...calls].map((call) => call[2]!.replace(/\$\{.*?\}/g, "1"));
   });
   assert.ok(texts.length > 15, `${texts.length} texts`);
-  // grpc-go's error for a client that closes its call without sending a request. The request for certificates
-  // is doctor's own, and never typed.
+  // grpc-go's error for a client that closes its call without sending a request.
   assert.deepEqual(
-    texts.filter((text) => !/^(EOF$|invalid request for certificates)/.test(text) && !isExplained(text)),
+    texts.filter((text) => text !== "EOF" && !isExplained(text)),
     [],
   );
 });
