@@ -11,6 +11,7 @@ test("reads are answered while the leadership is handed over", async () => {
   for (let seed = 1; seed <= 3; seed++) {
     const { cluster, leader } = await clusterOf(3, seed);
     const { member } = leader.running!;
+    await cluster.await(Promise.all(cluster.nodes.map(({ running }) => running!.member.ready)), 5000, "the start");
     await grant(cluster, leader, 77n, 60);
     const reads: Promise<unknown>[] = [];
     member.transferLeader(cluster.nodes.find((node) => node !== leader)!.running!.member.memberId);

@@ -19,11 +19,11 @@ const ALL = { key: utf8("/"), rangeEnd: utf8("0") };
 /** With no free memory, a response is limited to five times the maximum request size. */
 const TIGHT = { memoryBytes: 1 << 16, maxRequestBytes: 2000, keysPerStep: 20 };
 
-async function fill(cluster: SimulatedCluster, leader: SimulatedNode): Promise<void> {
-  const success = Array.from({ length: KEYS }, (_, i) => ({
+async function fill(cluster: SimulatedCluster, leader: SimulatedNode, keys = KEYS): Promise<void> {
+  const success = Array.from({ length: keys }, (_, i) => ({
     requestPut: { key: utf8(`/${i}`), value: utf8("value") },
   }));
-  for (let i = 0; i < KEYS; i += 50) {
+  for (let i = 0; i < keys; i += 50) {
     const txn = TxnRequest.encode({ success: success.slice(i, i + 50) });
     await cluster.await(leader.running!.member.proposer.request(RequestField.Txn, txn), 5000, "puts");
   }
@@ -66,7 +66,7 @@ test("a write whose response would not fit in memory never enters the log, and o
 
 test("a read whose lists do not fit is refused, and a list of all keys is served", async () => {
   const { cluster, leader } = await clusterOf(1, 1, TIGHT);
-  await fill(cluster, leader);
+  await fill(cluster, leader, 8 * KEYS);
   const lists = (count: number): Promise<string> =>
     call(cluster, leader, KVService.txn.path, TxnRequest.encode({ success: Array(count).fill({ requestRange: ALL }) }));
   assert.equal(await lists(8), "ok");

@@ -12,9 +12,6 @@ import { UnreadList } from "./unread-list.ts";
 /** Chunks of a range result are sized so that encoding one waits about this long for the disk. */
 const CHUNK_WAIT_MS = 2;
 
-/** A write encodes a result of up to this size at once. Sending an unread one may fail after the write (ADR 0050). */
-export const WRITE_ENCODES_BYTES: number = 256 * 1024;
-
 export function resultPace(chunkBytesMax: number): ChunkSizer {
   return new ChunkSizer(chunkBytesMax, CHUNK_WAIT_MS);
 }

@@ -46,6 +46,7 @@ import { encodeRangeResponse, executeRange } from "./range.ts";
 import { planRange } from "./range-plan.ts";
 import { checkTxnRequest } from "./request-validation.ts";
 import { ResponseHeaderEncoder } from "./response-header.ts";
+import { ResponseBudget } from "./response-limit.ts";
 import { isTxnReadonly, TxnInSteps } from "./txn.ts";
 
 const OPERATIONS = fuzzRounds(100_000);
@@ -335,6 +336,7 @@ test(`${OPERATIONS} random operations give the same responses as the reference m
   const counts = new Map<string, number>();
   // No range here is large enough for a write to defer reading its values, so force that at random.
   t.mock.getter(LargeRange.prototype, "heldBytes", () => (dice.chance(50) ? 0 : 1e6));
+  t.mock.method(ResponseBudget.prototype, "encodedBytesMax", (heldBytes: number) => heldBytes);
   for (let done = 0; done < OPERATIONS;) {
     const run = new Run(dice, counts);
     for (let i = 0; i < OPERATIONS_PER_STORE; i++, done++) {

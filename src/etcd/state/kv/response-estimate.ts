@@ -21,8 +21,8 @@ import type { KeyEntry } from "../mvcc/key-entry.ts";
 import type { KeyIndex } from "../mvcc/key-index.ts";
 import { FROM_KEY } from "../mvcc/ordered-keys.ts";
 import type { Steps } from "../mvcc/staged-write.ts";
-import { WRITE_ENCODES_BYTES } from "./kept-result.ts";
 import { hasRevisionFilters } from "./range-order.ts";
+import { WRITE_ENCODES_BYTES } from "./response-limit.ts";
 
 /** A response with up to this many values always fits, because the memory limit for a response is never set lower. */
 export const FEW_VALUES = 4;

@@ -10,6 +10,9 @@ const MESSAGE_BYTES_MAX = 2 ** 31 - 1;
 /** A range may always use this much memory to collect and sort its keys. */
 export const RANGE_METADATA_BYTES_MIN: number = 8 << 20;
 
+/** A write encodes a result of up to this size at once. Sending an unread one may fail after the write (ADR 0050). */
+export const WRITE_ENCODES_BYTES: number = 256 * 1024;
+
 /** The suffix of {@link refuseRead}'s error message. */
 const UNFIT_READ_TEXT = "the list does not fit into the member's free memory";
 
@@ -84,6 +87,11 @@ export class ResponseBudget {
    */
   get metadataBytesMax(): number {
     return Math.max(2 * this.#bytesMax - Math.min(this.#bytes, this.#bytesMax), RANGE_METADATA_BYTES_MIN);
+  }
+
+  /** The largest result of a range that is encoded at once, given the memory that it would hold unread. */
+  encodedBytesMax(heldBytes: number): number {
+    return Math.max(heldBytes, WRITE_ENCODES_BYTES);
   }
 
   /** Charges `bytes` to the budget. Returns true if they fit and should be kept. */

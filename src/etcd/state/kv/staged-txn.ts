@@ -11,7 +11,7 @@ import type { StagedWrite, Steps } from "../mvcc/staged-write.ts";
 import type { ChunkSizer } from "./chunk-sizer.ts";
 import { stageDeleteRange } from "./delete-range.ts";
 import { EncodedChunks } from "./encoded-chunks.ts";
-import { keepResult, resultPace, WRITE_ENCODES_BYTES } from "./kept-result.ts";
+import { keepResult, resultPace } from "./kept-result.ts";
 import { LargeRange, RESPONSE_CHUNK_BYTES } from "./large-range.ts";
 import { stagePutOp } from "./put.ts";
 import { RangeResult, type RangeSlice } from "./range.ts";
@@ -97,7 +97,7 @@ export class StagedTxn {
     // metadata, which alone exceeds the limit.
     const bodyBytes = fits ? range.bodyBytes : heldBytes;
     const encoded = new EncodedChunks();
-    const bytesMax = Math.max(heldBytes, WRITE_ENCODES_BYTES);
+    const bytesMax = responseBudget.encodedBytesMax(heldBytes);
     if (responseBudget.take(Math.min(bodyBytes, bytesMax)))
       yield* keepResult(store, range, { reader, encoded, pace: this.#pace, bytesMax });
     else {
