@@ -3,12 +3,13 @@
  *
  *     npm run bench -- kubeload [--pods 30000] [--rate 200] [--seconds 20] [--rounds 3] [--members 3] [--gets 50]
  *                               [--idle-seconds 10] [--node PATH]... [--skip-cold] [--chart FILE.svg] [--baseline DIST]
- *                               [--pod-bytes 5000]
+ *                               [--pod-bytes 5000] [--calm-seconds 0]
  *
  * etcd-ts runs on the Node that runs this script, unless --node names others. The "just started" rows
  * come from separate clusters with 600 pods, over 8 s. The chart shows the first Node. Takes about 15 minutes. Linux.
  * --baseline adds the dist/ of another build, on the first Node. Build it with that Node, or it has no code cache and
- * uses more memory than this build.
+ * uses more memory than this build. With --idle-seconds above 10, the end of the idle phase has its own row.
+ * --calm-seconds adds an idle phase after the load.
  *
  * Programs: etcd kubeload node-26
  */
@@ -39,6 +40,7 @@ const { values: options } = parseArgs({
     seconds: { type: "string", default: "20" },
     gets: { type: "string", default: "50" },
     "idle-seconds": { type: "string", default: "10" },
+    "calm-seconds": { type: "string", default: "0" },
     rounds: { type: "string", default: "3" },
     node: { type: "string", multiple: true, default: [process.execPath] },
     "skip-cold": { type: "boolean", default: false },
@@ -51,7 +53,7 @@ const { values: options } = parseArgs({
 const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("ETCD_")));
 
 function runLoad({ command }: Server, ...flags: string[]): Figures {
-  const shared = (["members", "pod-bytes", "rate", "gets", "idle-seconds"] as const).map(
+  const shared = (["members", "pod-bytes", "rate", "gets", "idle-seconds", "calm-seconds"] as const).map(
     (name) => `-${name}=${options[name]}`,
   );
   const args = [...shared, ...flags, ...command];
