@@ -12,7 +12,7 @@ export interface Clock {
   wallNow(): number;
   /** Calls back once, after `delayMs`. */
   setTimer(delayMs: number, callback: () => void): Timer;
-  /** Calls back every `periodMs` until cancelled. */
+  /** Calls back every `periodMs` until cancelled. The first period may be up to 50 ms shorter or longer. */
   setRepeating(periodMs: number, callback: () => void): Timer;
   /**
    * Calls back after the currently ready I/O events have been handled (Node: setImmediate). Proposals are batched, and

@@ -1,6 +1,7 @@
 /** Implements {@link Clock} with the system's clocks and Node's timers. */
 import type { Clock, Timer } from "../clock.ts";
 import { realGlobal } from "../real-global.ts";
+import { SharedTicks } from "../shared-ticks.ts";
 
 // Capture the real functions, in case a test of the embedding program later installs fake timers.
 const { clearTimeout, setImmediate, setTimeout } = realGlobal;
@@ -20,6 +21,8 @@ function monotonicMs(): number {
 }
 
 export class NodeClock implements Clock {
+  readonly #ticks = new SharedTicks({ now: monotonicMs, setTimer: (ms, callback) => new OnceTimer(ms, callback) });
+
   now(): number {
     return monotonicMs();
   }
@@ -33,7 +36,7 @@ export class NodeClock implements Clock {
   }
 
   setRepeating(periodMs: number, callback: () => void): Timer {
-    return new RepeatingTimer(periodMs, callback);
+    return this.#ticks.repeat(periodMs, callback);
   }
 
   nextTurn(callback: () => void): void {
@@ -66,36 +69,5 @@ class OnceTimer implements Timer {
 
   cancel(): void {
     clearTimeout(this.#handle);
-  }
-}
-
-/**
- * A repeating timer that fires at fixed multiples of its period, so that event-loop delays do not accumulate.
- * setInterval drifts, because it starts each period when the previous callback runs: on a busy machine, twenty 100 ms
- * ticks take 20% longer. Like Go's ticker, this timer skips periods that were missed entirely.
- */
-class RepeatingTimer implements Timer {
-  readonly #periodMs: number;
-  readonly #callback: () => void;
-  #dueMs: number;
-  #next: OnceTimer;
-
-  constructor(periodMs: number, callback: () => void) {
-    this.#periodMs = periodMs;
-    this.#callback = callback;
-    this.#dueMs = monotonicMs() + this.#periodMs;
-    this.#next = new OnceTimer(periodMs, () => this.#fire());
-  }
-
-  #fire(): void {
-    const now = monotonicMs();
-    this.#dueMs += this.#periodMs;
-    if (this.#dueMs <= now) this.#dueMs += Math.ceil((now - this.#dueMs) / this.#periodMs) * this.#periodMs;
-    this.#next = new OnceTimer(Math.max(1, this.#dueMs - now), () => this.#fire());
-    this.#callback();
-  }
-
-  cancel(): void {
-    this.#next.cancel();
   }
 }
