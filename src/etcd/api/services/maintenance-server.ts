@@ -22,7 +22,7 @@ import {
 import { minorVersionText, versionText } from "../../../base/text/semver.ts";
 import type { ServerCall } from "../../../wire/grpc/server-call.ts";
 import { BoltDamagedError } from "../../disk/bolt/errors.ts";
-import type { BoltSnapshot } from "../../disk/bolt/snapshot.ts";
+import { type BoltSnapshot, SNAPSHOT_CHUNK_BYTES } from "../../disk/bolt/snapshot.ts";
 import { reportedAlarms } from "../../member/apply/no-space-alarm.ts";
 import { requestTimeoutMs } from "../../member/config/member-config.ts";
 import { entryCheck } from "../../member/entry-check.ts";
@@ -33,6 +33,7 @@ import type { RequestCall } from "../../member/raft/pending-requests.ts";
 import { NONE } from "../../raft/types.ts";
 import { RequestField } from "../../state/apply/raft-request.ts";
 import type { AuthInfo } from "../../state/auth/auth-info.ts";
+import { ChunkSizer } from "../../state/kv/chunk-sizer.ts";
 import { Bucket } from "../../state/mvcc/backend.ts";
 import type { HashJob, KeyValueHash } from "../../state/mvcc/hash.ts";
 import { parseDowngradeTarget, refuseDowngrade, refuseDowngradeCancel } from "../../state/version/downgrade.ts";
@@ -45,10 +46,12 @@ import { refuseAllClear } from "./health-calls.ts";
 
 const HASH_KEYS_PER_STEP = 1000;
 /**
- * The size of the snapshot chunk that is hashed and sent in one turn. Without SHA instructions, the p99.9 turn takes 3
- * ms with this size and 7 ms with 512 KiB (bench/stalls.ts).
+ * The smallest snapshot chunk that is hashed and sent in one turn. Larger chunks take less CPU, but without SHA
+ * instructions, the p99.9 turn takes 3 ms with this size and 7 ms with 512 KiB (bench/stalls.ts).
  */
 const BACKUP_CHUNK_BYTES = 128 * 1024;
+/** Chunks grow by that size as long as reading, hashing and sending one takes less than this. */
+const BACKUP_CHUNK_MS = 2;
 /** The keys of the meta bucket that Hash skips, because they can differ between members with the same data. */
 const UNHASHED_META: ReadonlySet<string> = new Set(["consistent_index", "term", "storageVersion"]);
 
@@ -211,11 +214,16 @@ export class MemberMaintenanceServer implements MaintenanceServer {
    * (docs/reference/compat/failures.md).
    */
   async *#checkedChunks(snapshot: BoltSnapshot, digest: Hash): AsyncGenerator<Uint8Array, void, void> {
-    const { logger, state } = this.#member;
+    const { clock, logger, state } = this.#member;
+    const pace = new ChunkSizer(SNAPSHOT_CHUNK_BYTES, BACKUP_CHUNK_MS);
+    let startMs = clock.now();
     try {
       for await (const chunk of snapshot.chunks(entryCheck(state.backend.path))) {
         digest.update(chunk);
         yield chunk;
+        pace.took(chunk.length, clock.now() - startMs);
+        startMs = clock.now();
+        snapshot.chunkBytes = Math.max(1, Math.floor(pace.bytes / BACKUP_CHUNK_BYTES)) * BACKUP_CHUNK_BYTES;
       }
     } catch (error) {
       if (error instanceof BoltDamagedError)
