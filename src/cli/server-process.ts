@@ -4,22 +4,14 @@
  */
 import { writeFileSync } from "node:fs";
 import { reasonOf } from "../base/errors/failure-reason.ts";
-import { memoryLimit } from "../base/io/node/memory-usage.ts";
 import { allowEarlyCollections } from "../base/io/node/node-process-memory.ts";
+import { startMemoryUpkeep } from "./memory-upkeep.ts";
 import { writeError } from "./print/output.ts";
 import { exitOnUncaughtException, stackOf } from "./print/uncaught.ts";
 import { ignoreUserSignals } from "./signals.ts";
-import { limitYoungGeneration, paceCollections } from "./v8-flags.ts";
-
-const HEAP_CHECK_INTERVAL_MS = 1000;
 
 export function prepareProcess(): void {
-  const memoryBytes = memoryLimit();
-  paceCollections(memoryBytes);
-  setInterval(() => {
-    paceCollections(memoryBytes);
-    limitYoungGeneration();
-  }, HEAP_CHECK_INTERVAL_MS).unref();
+  startMemoryUpkeep();
   allowEarlyCollections();
   nameProcess();
   ignoreUserSignals();

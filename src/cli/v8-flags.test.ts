@@ -2,8 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from "node:v8";
-import { runInThisContext } from "node:vm";
-import { limitYoungGeneration, pauseOptimizer } from "./v8-flags.ts";
+import { runInNewContext, runInThisContext } from "node:vm";
+import { SpareMemory } from "../base/memory/spare-memory.ts";
+import { keepWeakPools, limitYoungGeneration, pauseOptimizer } from "./v8-flags.ts";
 
 function semiSpaceMiB(): number {
   const young = getHeapSpaceStatistics().find((space) => space.space_name === "new_space")!;
@@ -11,19 +12,21 @@ function semiSpaceMiB(): number {
 }
 
 /** Allocates objects, keeping the last `survivors` alive. Returns the largest semi-space size observed. */
-function churn(survivors: number): number {
+function churn(survivors: number, scavengesPerSecond = 100): number {
   const alive: object[] = [];
   let largestMiB = 0;
   for (let i = 0; i < 4_000_000; i++) {
     alive[i % survivors] = { i, text: `value ${i}` };
     if (i % 10_000 !== 0) continue;
-    limitYoungGeneration();
+    limitYoungGeneration(scavengesPerSecond);
     largestMiB = Math.max(largestMiB, semiSpaceMiB());
   }
   return largestMiB;
 }
 
-test("the semi-space stops growing at 16 MiB with a small heap, and grows further with a large heap", () => {
+test("the semi-space stops growing at 4 MiB under a light load, at 16 MiB with a small heap, and later with a large one", () => {
+  churn(50_000, 1);
+  assert.ok(semiSpaceMiB() < 8, `${semiSpaceMiB()} MiB`);
   const smallMiB = churn(50_000);
   assert.ok(smallMiB <= 16, `${smallMiB} MiB`);
   // On small machines, V8's own limit is 16 MiB.
@@ -31,6 +34,20 @@ test("the semi-space stops growing at 16 MiB with a small heap, and grows furthe
   const expectedMiB = allowsMore ? 32 : smallMiB;
   const largeMiB = churn(2_000_000);
   assert.ok(largeMiB >= expectedMiB, `${largeMiB} MiB`);
+});
+
+test("a pool of spare buffers outlives a scavenge, but not a full collection", async () => {
+  setFlagsFromString("--expose-gc");
+  const gc = runInNewContext("gc");
+  keepWeakPools();
+  const pool = new SpareMemory();
+  const buffer = pool.take(100);
+  for (const type of ["minor", "major"]) {
+    pool.giveBack(buffer);
+    await setImmediate();
+    gc({ type });
+    assert.equal(pool.take(100) === buffer, type === "minor");
+  }
 });
 
 test("a hot function is not optimized during a pause of the optimizer, but after it", async () => {

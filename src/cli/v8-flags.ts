@@ -32,11 +32,12 @@ export function paceCollections(memoryBytes: number): void {
  * Caps the growth of V8's young generation. Under sustained load V8 keeps doubling it, up to 64 MiB. That
  * maximum is fixed when Node starts, but the growth factor can be set to 1. Call this regularly.
  */
-export function limitYoungGeneration(): void {
+export function limitYoungGeneration(scavengesPerSecond: number): void {
   const young = getHeapSpaceStatistics().find((space) => space.space_name === "new_space");
   if (young === undefined) return;
   const semiSpaceBytes = young.space_used_size + young.space_available_size;
-  const mayGrow = semiSpaceBytes * DEFAULT_GROWTH_FACTOR <= semiSpaceBytesMax(getHeapStatistics().used_heap_size);
+  const heap = { usedBytes: getHeapStatistics().used_heap_size, bytesPerSecond: scavengesPerSecond * semiSpaceBytes };
+  const mayGrow = semiSpaceBytes * DEFAULT_GROWTH_FACTOR <= semiSpaceBytesMax(heap);
   setGrowthFactor(mayGrow ? DEFAULT_GROWTH_FACTOR : 1);
 }
 
@@ -45,11 +46,17 @@ function setGrowthFactor(factor: number): void {
   growthFactor = factor;
 }
 
+/** Otherwise each scavenge empties the pools of `SpareMemory`, whose buffers then wait for a full collection. */
+export function keepWeakPools(): void {
+  setFlagsFromString("--no-handle-weak-ref-weakly-in-minor-gc");
+}
+
 /**
  * Resets the flags to V8's defaults, before the build stores V8's code cache. V8 accepts cached code only if it was
  * stored under the same flags that a starting process has (ADR 0041).
  */
 export function restoreFlags(): void {
   setFlagsFromString("--heap-growing-percent=0");
+  setFlagsFromString("--handle-weak-ref-weakly-in-minor-gc");
   setFlagsFromString(`--semi-space-growth-factor=${DEFAULT_GROWTH_FACTOR}`);
 }

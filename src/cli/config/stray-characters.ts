@@ -9,7 +9,7 @@ const COMMENT = /\s+#.*/s;
 export function strayCharacters(value: unknown): string | undefined {
   if (typeof value !== "string") return undefined;
   if (value.includes("\r")) return "a carriage return (CR) from a Windows line ending";
-  if (/^["'“”‘’]|["'“”‘’]$/.test(value)) return "stray quotes";
+  if (/^["'\u2018\u2019\u201c\u201d]|["'\u2018\u2019\u201c\u201d]$/.test(value)) return "stray quotes";
   // White space in a JSON value is harmless.
   if (value.startsWith("{")) return undefined;
   if (value !== value.trim()) return "leading or trailing white space";
@@ -19,5 +19,7 @@ export function strayCharacters(value: unknown): string | undefined {
 
 /** The value that was probably meant. Use it only to look for data: the setting itself stays as etcd reads it. */
 export function withoutStrayCharacters(value: string): string {
-  return value.replace(COMMENT, "").replace(/[\p{Cc}\p{Cf}]|^[\s"'“”‘’]+|[\s"'“”‘’,;]+$/gu, "");
+  return value
+    .replace(COMMENT, "")
+    .replace(/[\p{Cc}\p{Cf}]|^[\s"'\u2018\u2019\u201c\u201d]+|[\s"'\u2018\u2019\u201c\u201d,;]+$/gu, "");
 }

@@ -55,8 +55,12 @@ function reclaim(): void {
     // Another thread frees the dead buffers. The next collection waits for it.
     collect({ type: "minor" });
   }
+  trimFreedMemory();
+}
+
+/** By itself, glibc's `malloc` returns only the end of its heap to the system, and V8's heap cannot use the rest. */
+export function trimFreedMemory(): void {
   try {
-    // By itself, glibc's `malloc` returns only the end of its heap to the system, and V8's heap cannot use the rest.
     callCSync("malloc_trim", 0n);
   } catch {
     // Other C libraries have no malloc_trim(3).

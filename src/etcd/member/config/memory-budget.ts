@@ -117,12 +117,16 @@ export function garbageBytes(memoryBytes: number, heapBytes: number): number {
   return Math.min(wanted, Math.max(available, memoryBytes / 16));
 }
 
+/** The objects of a write live until its commit, 100 ms later. A semi-space that lasts this long promotes few of them. */
+const SEMI_SPACE_SECONDS = 0.5;
+
 /**
- * The size up to which each half of V8's young generation may grow. It is at least 16 MiB: with 8 MiB, puts of
- * 1000 clients take 6% more CPU (bench/throughput.ts).
+ * The size up to which each half of V8's young generation may grow, at this rate of allocation. A busy member needs
+ * 16 MiB: with 8 MiB, puts of 1000 clients take 6% more CPU (bench/throughput.ts).
  */
-export function semiSpaceBytesMax(heapBytes: number): number {
-  return Math.max(16 << 20, heapBytes / 3);
+export function semiSpaceBytesMax(heap: { readonly usedBytes: number; readonly bytesPerSecond: number }): number {
+  const wantedBytes = Math.max(4 << 20, SEMI_SPACE_SECONDS * heap.bytesPerSecond);
+  return Math.min(wantedBytes, Math.max(16 << 20, heap.usedBytes / 3));
 }
 
 /**

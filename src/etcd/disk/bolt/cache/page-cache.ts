@@ -31,6 +31,8 @@ const FRAMES_MIN = 64;
  * (`probation-queue.ts`).
  */
 const PROBATION_SHARE = 1 / 32;
+/** Every member that writes fills the probation queue, and a page that has left it is soon read from the kernel's cache. */
+const PROBATION_BYTES_MAX = 2 << 20;
 /** The leaves of a repeated range read stay cached if they fit in this share of the budget. */
 const REPEATED_LIST_SHARE = 1 / 4;
 /** Above this utilization the cache counts as full, and new pages pass through the probation queue. */
@@ -91,7 +93,7 @@ export class PageCache {
     this.#frames = new FrameMemory(this.#frameCount, options.pageSize);
     this.probationBytes = options.cacheBytes * PROBATION_SHARE;
     this.repeatedListBytes = options.cacheBytes * REPEATED_LIST_SHARE;
-    this.#probation = new ProbationQueue(this.probationBytes, (page) => {
+    this.#probation = new ProbationQueue(Math.min(this.probationBytes, PROBATION_BYTES_MAX), (page) => {
       page.owner.dropSlot(page.id, page.slot);
       this.retire(page);
     });
