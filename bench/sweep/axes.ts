@@ -5,6 +5,7 @@ import { reasonOf } from "../../src/base/errors/failure-reason.ts";
 import { containersMissing } from "../../test/real/container-network.ts";
 import { diskGroup } from "../../test/support/control-group.ts";
 import { type DiskSetting, measureDisk } from "./disk-point.ts";
+import { measureOperations, type OperationsSetting, operationKinds } from "./operations-point.ts";
 import type { Point } from "./point.ts";
 import { measureServing, type Setting } from "./serving-point.ts";
 
@@ -33,6 +34,14 @@ function disk(name: string, setting: DiskSetting, works: readonly string[]): Poi
     works,
     obstacle: () => memoryObstacle(setting) ?? diskObstacle(),
     measure: (subject, chosen) => measureDisk(setting, subject, chosen),
+  };
+}
+
+function operations(setting: OperationsSetting): Point {
+  return {
+    name: `operations/${setting.via}/${setting.count}`,
+    works: operationKinds(setting),
+    measure: (subject, chosen) => measureOperations(setting, subject, chosen),
   };
 }
 
@@ -70,6 +79,9 @@ export const POINTS: readonly Point[] = [
   ),
   ...[100, 100_000, 1_000_000].map((valueBytes) =>
     serving(`members/${valueBytes}B/30ms`, { valueBytes, memberRoundTripMs: 30 }, MEMBER_WORKS),
+  ),
+  ...(["grpc", "gateway", "proxy", "client"] as const).flatMap((via) =>
+    [128, 8000].map((count) => operations({ via, count })),
   ),
   ...[1, 100, 10_000, 200_000].map((n) => serving(`watchers/${n}`, crowd(n, Math.ceil(n / 1000)), ["crowd"])),
   serving("watchers/one-stream/50000/20ms", { ...crowd(50_000, 1), clientRoundTripMs: 20 }, ["crowd"]),

@@ -4,16 +4,18 @@
  *
  *     npm run bench -- sweep [AXIS or POINT]... [--works gets,watch] [--all] [--list] [--dist DIST] [--node PATH]
  *
- * The axes are clients, values, members, watchers, connections, memory and disk; --list names their points and works.
- * --all prints every cell. The exit code is 1 if a cell is bad. Takes less than 20 minutes. Linux; memory and disk need
- * root and control groups of version 1. docs/reference/performance.md has the method.
+ * The axes are clients, values, members, operations, watchers, connections, memory and disk; --list names their points
+ * and works. --all prints every cell. The exit code is 1 if a cell is bad. Takes less than 20 minutes. Linux; memory and
+ * disk need root and control groups of version 1. docs/reference/performance.md has the method.
  *
  * Programs: etcd sweepload
  */
+import { rmSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { reasonOf } from "../../src/base/errors/failure-reason.ts";
 import type { Kind } from "../../test/real/process-cluster.ts";
+import { work as folder } from "../measured-server.ts";
 import { POINTS } from "./axes.ts";
 import { cellText, judge, needsRound, type Outcome, type Round } from "./judge.ts";
 import type { Point } from "./point.ts";
@@ -106,3 +108,4 @@ async function sweep(pending: Map<Point, Rounds>): Promise<void> {
 
 if (options.list) for (const [{ name }, rounds] of chosenPoints()) console.log(name.padEnd(31), ...rounds.keys());
 else await sweep(chosenPoints());
+rmSync(folder, { recursive: true, force: true });
