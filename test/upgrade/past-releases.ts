@@ -18,7 +18,7 @@ export const RELEASE_COMMITS = {
   "0.3.0": "bf9b210aa511d2ccad541ba26455789173fb5020",
   "0.4.0": "21e054d3dd60f7db1bbd06b83d914ecf5f9f7319",
   "0.5.0": "7824ccdaebc9ae69056832bdc75866b74d52e726",
-  "0.6.0": "429de4fb8423431da5856327812ded91aa835cc1",
+  "0.6.0": "90bdd6056639f26fe5389114113af3864c91691f",
 } as const;
 
 export type PastVersion = keyof typeof RELEASE_COMMITS;
