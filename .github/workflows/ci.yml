@@ -13,7 +13,7 @@ jobs:
     timeout-minutes: 120
     # The tests need root on Debian, namespaces, and a /tmp that is not on overlayfs.
     container:
-      image: python:3.11-bookworm
+      image: python:3.15-bookworm
       options: --privileged --init --volume /tmp
     steps:
       - uses: actions/checkout@v4

@@ -36,7 +36,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 300
     container:
-      image: python:3.11-bookworm
+      image: python:3.15-bookworm
       options: --privileged --init --volume /tmp
     steps:
       - uses: actions/checkout@v4
