@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { AlarmType } from "../../../src/base/proto/generated/rpc.ts";
 import { startEtcd } from "../../../src/start/index.ts";
+import { recordingLogger } from "../../support/collected-log.ts";
 import { json, text64 } from "../../support/gateway-client.ts";
 import { LocalCluster } from "../../support/local-cluster.ts";
 import { until } from "../../support/until.ts";
@@ -44,3 +45,13 @@ for (const [name, path, request] of KINDS)
     assert.equal((await json({ clientUrl }, path, request)).message, "etcdserver: mvcc: database space exceeded");
     assert.equal(propose.mock.callCount(), 0);
   });
+
+test("the refusal that raises the alarm logs why the quota guard is off", async () => {
+  const reasons: unknown[] = [];
+  const logger = recordingLogger((message, fields) => {
+    if (message === "the quota guard is off, so all writes are refused") reasons.push(fields?.reason);
+  });
+  await using etcd = await startEtcd({ config: { quotaBackendBytes: 1, quotaGuard: "never" }, logger });
+  for (let i = 0; i < 2; i++) await json(etcd, "/v3/kv/put", requestPut);
+  assert.deepEqual(reasons, ["--quota-guard is never; set it to kubernetes or always"]);
+});

@@ -67,8 +67,9 @@ export function jobGroup(...jobs: readonly (Job | undefined)[]): Job {
   };
 }
 
-/** Stops the jobs concurrently. Settles only when all have stopped, and rejects with the first failure. */
+/** Stops the jobs concurrently. Settles only when all have stopped, and rejects with the reasons of all failures. */
 export async function stopAll(jobs: readonly Job[]): Promise<void> {
-  for (const result of await Promise.allSettled(jobs.map(async (job) => job.stop())))
-    if (result.status === "rejected") throw result.reason;
+  const results = await Promise.allSettled(jobs.map(async (job) => job.stop()));
+  const errors = results.flatMap((result): unknown[] => (result.status === "rejected" ? [result.reason] : []));
+  if (errors.length > 0) throw new AggregateError(errors, errors.map(reasonOf).join("; "));
 }
