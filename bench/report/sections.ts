@@ -30,9 +30,9 @@ export const SECTIONS: readonly Section[] = [
     name: "kubernetes",
     file: "kubeload/main.ts",
     // "node" is the first in the PATH, which the report makes Node 26.
-    args: words("--node node --pods 30000 --seconds 7 --idle-seconds 4 --rounds 3 --skip-cold"),
+    args: words("--node node --pods 30000 --seconds 7 --idle-seconds 10 --rounds 3 --skip-cold"),
     smokeArgs: words("--pods 600 --seconds 2 --idle-seconds 1 --rounds 1"),
-    expectedSeconds: 220,
+    expectedSeconds: 260,
   },
   rented("iops", 35),
   rented("cpu", 65),

@@ -70,7 +70,8 @@ const KUBERNETES = rows("kubernetes", {
   "relist in pages of 500: s": "relist in pages of 500, s",
   "compaction: CPU us per old revision": "compaction: CPU per removed revision, µs",
   "idle: millicores per member": "idle after the start: millicores per member",
-  "end: anonymous MiB per member": "anonymous memory per member, MiB",
+  "steady: anonymous MiB per member": "200 updates/s: anonymous memory per member, MiB",
+  "end: anonymous MiB per member": "at the end: anonymous memory per member, MiB",
   "end: peak resident MiB per member": "peak resident memory per member, MiB",
 });
 
