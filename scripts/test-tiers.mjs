@@ -155,6 +155,15 @@ export const DRILLS = [
   "test/upgrade/upgrade.test.ts",
 ];
 
+/** Slow drills of the real tier that run only with ETCD_TS_NIGHTLY=1. CI has the same faults in the simulator. */
+const NIGHTLY = [
+  "test/real/fault-pairs.test.ts",
+  "test/real/kubernetes/damaged-disk.test.ts",
+  "test/real/kubernetes/follow.test.ts",
+  "test/real/kubernetes/runaway.test.ts",
+  "test/real/kubernetes/self-repair.test.ts",
+];
+
 /** The tests of a built release. Only `npm run test:release` runs them. */
 const RELEASE = "test/release/";
 
@@ -181,6 +190,7 @@ export const BACKGROUND = [
 
 export function tierOf(file) {
   if (DRILLS.includes(file) || file.startsWith(RELEASE)) return "drill";
+  if (NIGHTLY.includes(file) && process.env.ETCD_TS_NIGHTLY !== "1") return "drill";
   if (file.startsWith("test/real/")) return "real";
   if (CLUSTER.some((prefix) => file.startsWith(prefix))) return "cluster";
   return LONG.some((prefix) => file.startsWith(prefix)) ? "long" : "quick";
