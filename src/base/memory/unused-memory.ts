@@ -10,7 +10,7 @@ const BUSY_SHARE = 2 / 3;
 const DEAD_BYTES_MIN = 12 << 20;
 /** Less than this is not worth the page faults with which the next load takes it back. */
 const SLACK_BYTES_MIN = 4 << 20;
-/** Each step holds up requests for milliseconds. For this many readings after one, only a share of the growth counts. */
+/** A step holds up requests for milliseconds. For this many readings after one, only a share of the growth counts. */
 const PATIENT_READINGS = 8;
 
 export interface MemoryReading {
@@ -22,7 +22,7 @@ export interface MemoryReading {
   readonly residentBytes: number;
 }
 
-/** Only growth can be garbage. A step that frees nothing is therefore not repeated until as much has been added again. */
+/** Only growth can be garbage. So a step that frees nothing is not repeated until as much has been added again. */
 class Growth {
   #leastBytes: number;
   #readings = 0;

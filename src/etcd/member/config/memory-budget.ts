@@ -117,7 +117,7 @@ export function garbageBytes(memoryBytes: number, heapBytes: number): number {
   return Math.min(wanted, Math.max(available, memoryBytes / 16));
 }
 
-/** The objects of a write live until its commit, 100 ms later. A semi-space that lasts this long promotes few of them. */
+/** A write's objects live until its commit, 100 ms later. A semi-space that lasts this long promotes few of them. */
 const SEMI_SPACE_SECONDS = 0.5;
 
 /**

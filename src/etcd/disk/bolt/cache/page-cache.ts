@@ -31,7 +31,7 @@ const FRAMES_MIN = 64;
  * (`probation-queue.ts`).
  */
 const PROBATION_SHARE = 1 / 32;
-/** Every member that writes fills the probation queue, and a page that has left it is soon read from the kernel's cache. */
+/** Every member that writes fills the probation queue. A page that has left it is still in the kernel's cache. */
 const PROBATION_BYTES_MAX = 2 << 20;
 /** The leaves of a repeated range read stay cached if they fit in this share of the budget. */
 const REPEATED_LIST_SHARE = 1 / 4;
