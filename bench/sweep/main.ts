@@ -5,8 +5,8 @@
  *     npm run bench -- sweep [AXIS or POINT]... [--works gets,watch] [--all] [--list] [--dist DIST] [--node PATH]
  *
  * The axes are clients, values, members, operations, watchers, connections, memory and disk; --list names their points
- * and works. --all prints every cell. The exit code is 1 if a cell is bad. Takes less than 20 minutes. Linux; memory and
- * disk need root and control groups of version 1. docs/reference/performance.md has the method.
+ * and works. --all prints every cell. The exit code is 1 if a cell is bad. Takes less than 20 minutes. Linux; memory
+ * and disk need root and control groups of version 1. docs/reference/performance.md has the method.
  *
  * Programs: etcd sweepload
  */
