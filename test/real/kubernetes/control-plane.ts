@@ -129,6 +129,7 @@ export class ControlPlane {
       `--secure-port=${await freePort()}`,
       "--bind-address=127.0.0.1",
       `--cert-dir=${join(folder, "controllers")}`,
+      `--flex-volume-plugin-dir=${join(folder, "plugins")}`,
       ...(options.controllerArgs ?? []),
     ]);
     if (options.withScheduler === true) plane.#start("kube-scheduler", [`--kubeconfig=${config}`, "--secure-port=0"]);
