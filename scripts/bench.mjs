@@ -5,7 +5,7 @@
 // needs; the default is etcd.
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { installPrograms, refreshDist } from "./prepare.mjs";
+import { installPrograms, refreshDist } from "./prepare.ts";
 import { root, runOrExit } from "./repository.mjs";
 
 function findBenchmarks() {
@@ -37,7 +37,7 @@ async function run(benchmark, args) {
   const header = headerOf(benchmark);
   const groups = /^Programs: (.+)$/m.exec(header)?.[1].split(" ") ?? ["etcd"];
   if (!(await installPrograms(groups))) console.error("continuing, but a comparison with a missing program will fail");
-  refreshDist({ quick: false });
+  await refreshDist({ quick: false });
   const options = header.includes("--expose-gc") ? ["--expose-gc"] : [];
   runOrExit(process.execPath, [...options, join("bench", benchmark.path), ...args]);
 }

@@ -3,7 +3,7 @@
  *
  *     npm run setup:real -- [GROUP...]
  *
- * "compiled" stands for the default groups that Go compiles, and "downloaded" for the other default groups.
+ * Without a name, it installs the set "default": all that the gate needs.
  */
 import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -11,19 +11,16 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync
 import { join, resolve } from "node:path";
 import { promisify } from "node:util";
 import {
-  APPLICATION_GROUPS,
-  BENCHMARK_GROUPS,
-  CLUSTER_GROUPS,
   exposePrograms,
   findProgram,
   type GoPrograms,
+  GROUP_SETS,
   goEnvironment,
   goModuleDirectory,
   type Packages,
   PROGRAMS,
   type ProgramGroup,
   REFERENCE_FOLDER,
-  RELEASE_GROUPS,
   type SystemPrograms,
 } from "../test/real/programs.ts";
 import { repository } from "../test/support/repository.ts";
@@ -59,7 +56,18 @@ async function buildGoPrograms({ module, programs, flags = [] }: GoPrograms): Pr
     if (existsSync(path) && (isUserSupplied || isCurrent(stamp, inputs))) continue;
     console.error(`building ${name}`);
     const targets = files.length > 0 ? files : [source];
-    await runWith(goEnvironment(module), "go", "build", "-C", module, ...flags, "-o", path, ...targets);
+    // With fewer collections the compiler needs more memory and less CPU.
+    await runWith(
+      { GOGC: "400", ...goEnvironment(module) },
+      "go",
+      "build",
+      "-C",
+      module,
+      ...flags,
+      "-o",
+      path,
+      ...targets,
+    );
     writeFileSync(stamp, digest(inputs));
   }
 }
@@ -121,13 +129,8 @@ async function installInTurn(names: readonly string[]): Promise<void> {
 }
 
 const isCompiled = (name: string): boolean => PROGRAMS[name]!.from === "go";
-const onRequest = [...CLUSTER_GROUPS, ...APPLICATION_GROUPS, ...RELEASE_GROUPS, ...BENCHMARK_GROUPS];
-const defaults = Object.keys(PROGRAMS).filter((name) => !onRequest.includes(name));
-const SETS = new Map([
-  ["compiled", defaults.filter(isCompiled)],
-  ["downloaded", defaults.filter((name) => !isCompiled(name))],
-]);
-const wanted = process.argv.length > 2 ? process.argv.slice(2).flatMap((name) => SETS.get(name) ?? name) : defaults;
+const names = process.argv.length > 2 ? process.argv.slice(2) : ["default"];
+const wanted = [...new Set(names.flatMap((name) => GROUP_SETS.get(name) ?? name))];
 const unknown = wanted.find((name) => !Object.hasOwn(PROGRAMS, name));
 if (unknown !== undefined) {
   console.error(`unknown group "${unknown}"; the groups are ${Object.keys(PROGRAMS).join(", ")}`);

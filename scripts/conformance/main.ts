@@ -1,12 +1,10 @@
 /** Runs Kubernetes' conformance specs of sig-api-machinery on a control plane on three members. See USAGE. */
-import { execFileSync } from "node:child_process";
 import { setMaxListeners } from "node:events";
 import { mkdtempSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { exposePrograms } from "../../test/real/programs.ts";
-import { repository } from "../../test/support/repository.ts";
+import { build, installPrograms } from "../prepare.ts";
 import { withCluster } from "./cluster.ts";
 import { Ginkgo } from "./ginkgo.ts";
 import { isSuccess, reasonNotToRun, resultLine, type Spec, type SpecResult, summary } from "./specs.ts";
@@ -23,10 +21,6 @@ const OPTIONS = {
   etcd: { type: "boolean", default: false },
   help: { type: "boolean", default: false },
 } as const;
-
-function node(...args: string[]): void {
-  execFileSync(process.execPath, args, { cwd: repository, stdio: "inherit" });
-}
 
 function interruption(): AbortSignal {
   const controller = new AbortController();
@@ -55,9 +49,8 @@ async function main(): Promise<number> {
   if (!/^[1-9]\d*$/.test(values.jobs)) throw new Error(`--jobs must be a positive number, not "${values.jobs}"`);
   const pattern = new RegExp(values.run);
 
-  exposePrograms();
   const groups = ["kubernetes", "kubernetes-1.38", ...(values.etcd ? ["etcd"] : [])];
-  node("scripts/install-programs.ts", ...groups);
+  if (!(await installPrograms(groups))) throw new Error("a program is missing");
   const folder = mkdtempSync(join(tmpdir(), "etcd-ts-conformance-"));
   const ginkgo = new Ginkgo(join(folder, "specs"));
   const chosen = ginkgo.list().filter(({ name }) => pattern.test(name));
@@ -69,7 +62,7 @@ async function main(): Promise<number> {
   const runnable = chosen.filter(({ name }) => reasonNotToRun(name) === undefined);
 
   if (runnable.length > 0) {
-    if (!values.etcd) node("scripts/build.mjs", "--no-types");
+    if (!values.etcd) await build("--no-types");
     console.log(`${runnable.length} specs, ${values.jobs} at a time; the logs are in ${folder}`);
     const signal = interruption();
     await withCluster({ kind: values.etcd ? "real" : "ours", folder }, (kubeconfig) =>

@@ -1,10 +1,10 @@
 /** Installs, compiles and runs the test suites of etcd and Kubernetes against this server. See USAGE. */
-import { execFileSync } from "node:child_process";
 import { availableParallelism } from "node:os";
 import { basename, join } from "node:path";
 import { parseArgs } from "node:util";
-import { exposePrograms, REFERENCE_FOLDER } from "../../test/real/programs.ts";
+import { REFERENCE_FOLDER } from "../../test/real/programs.ts";
 import { repository } from "../../test/support/repository.ts";
+import { build, installPrograms } from "../prepare.ts";
 import { isSuccess, judge, resultLine, splitPattern, summary, type TestResult } from "./results.ts";
 import { type GoTest, Sandbox } from "./sandbox.ts";
 import { SUITES, testProgram } from "./suites.ts";
@@ -30,10 +30,6 @@ const OPTIONS = {
 } as const;
 
 const quoted = (...words: string[]): string => words.map((word) => `'${word.replaceAll("'", "'\\''")}'`).join(" ");
-
-function node(...args: string[]): void {
-  execFileSync(process.execPath, args, { cwd: repository, stdio: "inherit" });
-}
 
 /** Several packages of a suite may have a test of the same name. */
 function fullName({ suite, goPackage, name, subtests }: GoTest): string {
@@ -90,14 +86,13 @@ async function main(): Promise<number> {
   if (!/^[1-9]\d*$/.test(values.jobs)) throw new Error(`--jobs must be a positive number, not "${values.jobs}"`);
   const chosen = Object.entries(SUITES).filter(([name]) => positionals.length === 0 || positionals.includes(name));
 
-  exposePrograms();
   const groups = new Set(["namespaces", ...chosen.flatMap(([, suite]) => suite.programs)]);
-  node("scripts/install-programs.ts", ...groups);
+  if (!(await installPrograms([...groups]))) throw new Error("a program is missing");
   const programs = chosen.flatMap(([name, suite]) =>
     suite.packages.map((goPackage) => ({ suite: name, goPackage, program: testProgram(suite, goPackage) })),
   );
   if (values["compile-only"]) return 0;
-  if (values.server === undefined) node("scripts/build.mjs");
+  if (values.server === undefined) await build();
 
   const commands = {
     etcd: values.server ?? quoted(process.execPath, join(repository, "dist/cli/etcd.js")),

@@ -1,6 +1,8 @@
 /**
  * Two Patronis with PostgreSQL survive etcd's failures and restores without a restart. A writer continually offers a
  * row to both servers. They must never both accept it, and each accepted row must end up on both.
+ *
+ * Programs: applications patroni
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -3,34 +3,24 @@
  * compares its output with its `// prints:` comments. Examples that create no client are given one.
  */
 import assert from "node:assert/strict";
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { fileURLToPath, pathToFileURL } from "node:url";
+import { pathToFileURL } from "node:url";
 import { format } from "node:util";
 import { transformSync } from "esbuild";
 import { EtcdClient } from "../../src/client/index.ts";
 import { type Etcd, startEtcd } from "../../src/start/index.ts";
+import { readRepositoryFile } from "../support/repository.ts";
 
-const here = fileURLToPath(import.meta.url);
-/** The same module as this test's, source or compiled. */
 const moduleOf = (name: string): string =>
-  new URL(
-    `../../src/${name === "server" ? "start" : name}/index${here.endsWith(".ts") ? ".ts" : ".js"}`,
-    import.meta.url,
-  ).href;
+  import.meta.resolve(`../../src/${name === "server" ? "start" : name}/index.ts`);
 const folder = mkdtempSync(join(tmpdir(), "etcd-ts-examples-"));
 const DEFAULT_ENDPOINT = "http://127.0.0.1:2379";
 let etcd: Etcd;
 
-function documentText(name: string): string {
-  for (let dir = dirname(here); ; dir = dirname(dir)) {
-    const path = join(dir, "docs", "reference", name);
-    if (existsSync(path)) return readFileSync(path, "utf8");
-    assert.notEqual(dir, dirname(dir), `docs/${name} not found`);
-  }
-}
+const documentText = (name: string): string => readRepositoryFile(`docs/reference/${name}`);
 
 interface Example {
   readonly title: string;

@@ -1,5 +1,8 @@
 /**
  * The Helm guide's commands under a real kubelet, with TLS, users and backups. Each step prints its longest write gap.
+ *
+ * Programs: kubelet
+ * Runs alone: it fails if the host changes meanwhile.
  */
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";

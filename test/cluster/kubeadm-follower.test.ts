@@ -1,4 +1,9 @@
-/** The follower's static pod beside kubeadm's stock etcd, with the commands of docs/guide/follow.md. */
+/**
+ * The follower's static pod beside kubeadm's stock etcd, with the commands of docs/guide/follow.md.
+ *
+ * Programs: kubelet etcd etcd-3.6
+ * Runs alone: it fails if the host changes meanwhile.
+ */
 import assert from "node:assert/strict";
 import { after } from "node:test";
 import { guide } from "../real/manual/shell.ts";

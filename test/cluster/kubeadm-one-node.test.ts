@@ -1,4 +1,9 @@
-/** The life of a kubeadm cluster of one node, with the commands of docs/guide/kubernetes.md. */
+/**
+ * The life of a kubeadm cluster of one node, with the commands of docs/guide/kubernetes.md.
+ *
+ * Programs: kubelet etcd etcd-3.6
+ * Runs alone: it fails if the host changes meanwhile.
+ */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after } from "node:test";

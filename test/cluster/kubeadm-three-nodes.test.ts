@@ -1,4 +1,9 @@
-/** Three control-plane nodes, each with its own kubelet and archive, and the restores of docs/guide/kubernetes.md. */
+/**
+ * Three control-plane nodes, each with its own kubelet and archive, and the restores of docs/guide/kubernetes.md.
+ *
+ * Programs: kubelet etcd etcd-3.6
+ * Runs alone: it fails if the host changes meanwhile.
+ */
 import assert from "node:assert/strict";
 import { cpSync, renameSync } from "node:fs";
 import { after } from "node:test";

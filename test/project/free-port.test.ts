@@ -8,7 +8,7 @@ const EPHEMERAL_PORTS = 32_768;
 
 test("free ports are unique, even across concurrent processes, and lie outside the ephemeral range", async () => {
   const here = await Promise.all(Array.from({ length: 100 }, () => freePort()));
-  const module = new URL("../support/free-port.js", import.meta.url);
+  const module = new URL("../support/free-port.ts", import.meta.url);
   const script = `const { freePort } = await import(${JSON.stringify(module.href)});
     for (let i = 0; i < 100; i++) console.log(await freePort());`;
   const other = spawnSync(process.execPath, ["--input-type=module", "--eval", script], { encoding: "utf8" });

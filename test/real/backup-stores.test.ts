@@ -16,7 +16,7 @@ import { S3Store } from "../../src/recovery/backup/store/s3-store.ts";
 import { startEtcd } from "../../src/start/index.ts";
 import { ACCESS_KEY, SECRET_KEY } from "../recovery/test-credentials.ts";
 import { scratchFolder } from "../support/scratch-folder.ts";
-import { nightly } from "../support/variants.ts";
+import { extended } from "../support/variants.ts";
 import { archived, backup } from "./archived.ts";
 import { startAzurite } from "./azurite.ts";
 import { startMinio } from "./minio.ts";
@@ -62,7 +62,7 @@ async function shipUntilMerged(url: string, flags: readonly string[]) {
 
 for (const [name, program, start] of [
   ["MinIO", "minio", startMinio],
-  ...nightly(["SeaweedFS", "weed", startSeaweedFs]),
+  ...extended(["SeaweedFS", "weed", startSeaweedFs]),
   ["rclone", "rclone", startRclone],
   ["Azurite", "azurite-blob", startAzurite],
 ] as const) {

@@ -5,6 +5,8 @@
  *
  * CHAOS_ROUNDS (default 2) rounds of each fault; CHAOS_SEED chooses the run and is printed; CHAOS_KIND=real does the
  * same to real etcd, for comparison, and ours,real to a cluster of both. One fault: `--test-name-pattern`.
+ *
+ * Runs alone: it measures how long elections take.
  */
 import assert from "node:assert/strict";
 import { after, describe, test } from "node:test";
@@ -137,7 +139,7 @@ describe(`a cluster under load, ${rounds} rounds of each fault`, { timeout: time
     });
     const refusal = mounted.find((disk) => typeof disk === "string");
     if (refusal !== undefined) return t.skip(refusal);
-    const ours = [process.execPath, fileURLToPath(new URL("./chaos/small-segment-member.js", import.meta.url))];
+    const ours = [process.execPath, fileURLToPath(new URL("./chaos/small-segment-member.ts", import.meta.url))];
     await withCluster({ ours, dataDirOf: (at) => `${disks[at]!.path}/data` }, async (cluster) => {
       await runChaos(t, { ...common, cluster, fault: fillDisk(disks), valueBytes: 8000 });
     });

@@ -2,6 +2,8 @@
  * The rounds of `crash-rounds.ts` with kill -9, which keeps all data that reached the kernel, and with a file system
  * that then loses power, which keeps only synced data. CRASH_ROUNDS (default 25) sets the number of kills; each file
  * system gets half of that.
+ *
+ * Runs alone: it remounts a file system, which stays shut down while another test's mount namespace holds it.
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { freePort } from "../support/free-port.ts";
 import { until } from "../support/until.ts";
-import { nightly } from "../support/variants.ts";
+import { extended } from "../support/variants.ts";
 import { type Member, missing, reference, startMember, temporaryFolder } from "./reference.ts";
 import { type Ended, type Maker, type Running, Tool } from "./side-by-side.ts";
 
@@ -75,7 +75,7 @@ async function interrupt(running: Running, tool: Tool, at: string): Promise<void
   running.signal("SIGINT");
 }
 
-for (const end of ["is interrupted", ...nightly("runs for a minute")])
+for (const end of ["is interrupted", ...extended("runs for a minute")])
   test(`check perf ${end}, prints a verdict, and leaves nothing behind`, { skip, timeout: 240_000 }, async () => {
     const flags = ["--load=small", "--auto-compact", "--auto-defrag", "--prefix=/perf/"];
     const { stdout } = await same(async (tool, at) => {

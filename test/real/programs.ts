@@ -167,15 +167,18 @@ export const PROGRAMS: Readonly<Record<string, ProgramGroup>> = {
   patroni: { from: "pypi", folder: cache("patroni"), packages: ["patroni[etcd3]==4.1.6", "psycopg[binary]==3.3.11"] },
 };
 
-/** Only `npm run test:cluster` needs these groups, so they are installed only when named. */
-export const CLUSTER_GROUPS: readonly string[] = ["containers", "containerd", "coredns", "kubernetes-1.34.0"];
-/** Only `npm run test:applications` needs these groups. */
-export const APPLICATION_GROUPS: readonly string[] = ["applications", "patroni"];
-/** Only `npm run test:release` needs these groups. */
-export const RELEASE_GROUPS: readonly string[] = ["qemu", "arm64-libraries"];
+const KUBELET_GROUPS = ["containers", "containerd", "coredns", "kubernetes-1.34.0"];
+/** The gate needs none of these groups. A test or benchmark that does names them in its header. */
+const ON_REQUEST = [
+  ...KUBELET_GROUPS,
+  ...["applications", "patroni", "qemu", "arm64-libraries", "kubeload", "sweepload", "sickload", "iptables"],
+];
 
-/** Only the benchmarks that name these groups need them. */
-export const BENCHMARK_GROUPS: readonly string[] = ["kubeload", "sweepload", "sickload", "iptables"];
+/** Names that stand for several groups. */
+export const GROUP_SETS: ReadonlyMap<string, readonly string[]> = new Map([
+  ["default", Object.keys(PROGRAMS).filter((name) => !ON_REQUEST.includes(name))],
+  ["kubelet", ["kubernetes", "node-26", ...KUBELET_GROUPS]],
+]);
 
 /** Sets the variables through which this process and its children find the programs. */
 export function exposePrograms(): void {

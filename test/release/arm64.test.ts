@@ -1,4 +1,9 @@
-/** The arm64 tarball under qemu-user, alone and together with x86-64. Run by `npm run test:release`. */
+/**
+ * The arm64 tarball under qemu-user, alone and together with x86-64.
+ *
+ * Programs: etcd kubernetes qemu arm64-libraries
+ * Runs alone: emulated members are slow enough on a machine of their own.
+ */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { readFileSync } from "node:fs";

@@ -1,4 +1,8 @@
-/** Every file of a release works outside the checkout. Run by `npm run test:release`. */
+/**
+ * Every file of a release works outside the checkout.
+ *
+ * Programs: etcd kubernetes
+ */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";

@@ -1,6 +1,8 @@
-/** Slow variants of a check that CI runs in another form. They exist only with ETCD_TS_NIGHTLY=1. */
+/** Slow variants of a check that the gate runs in another form. `npm run test:extended` sets their variable. */
 
-/** The variants in the nightly run, and none otherwise. */
-export function nightly<const T>(...variants: readonly T[]): readonly T[] {
-  return process.env["ETCD_TS_NIGHTLY"] === "1" ? variants : [];
+export const IS_EXTENDED: boolean = process.env["ETCD_TS_EXTENDED"] === "1";
+
+/** The variants in the extended run, and none otherwise. */
+export function extended<const T>(...variants: readonly T[]): readonly T[] {
+  return IS_EXTENDED ? variants : [];
 }

@@ -1,4 +1,4 @@
-/** Upgrades live clusters with backups from each past release. Run by `npm run test:upgrade`. */
+/** Upgrades live clusters with backups from each past release. */
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { join } from "node:path";

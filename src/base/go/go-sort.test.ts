@@ -1,8 +1,6 @@
 import assert from "node:assert/strict";
-import { existsSync, readFileSync } from "node:fs";
-import { dirname, join } from "node:path";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
+import { readRepositoryFile } from "../../../test/support/repository.ts";
 import { goSort } from "./go-sort.ts";
 
 interface Case {
@@ -11,14 +9,8 @@ interface Case {
   readonly sorted: readonly number[];
 }
 
-// Compiled tests run from build/, but the data file is only in the source tree.
-function repositoryRoot(from: string): string {
-  return existsSync(join(from, "tsconfig.core.json")) ? from : repositoryRoot(dirname(from));
-}
-
-const root = repositoryRoot(dirname(fileURLToPath(import.meta.url)));
 // The expected orders were recorded with Go itself, by test/real/record-go-sort.go.
-const cases = JSON.parse(readFileSync(join(root, "test", "golden", "go-sort.golden.json"), "utf8")) as Case[];
+const cases = JSON.parse(readRepositoryFile("test/golden/go-sort.golden.json")) as Case[];
 
 test("goSort() orders equal elements as Go's sort.Sort does", () => {
   assert.ok(cases.length > 200);

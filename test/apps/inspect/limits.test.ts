@@ -15,12 +15,10 @@ import { jsonValue, message, protobufValue } from "../../support/kubernetes-valu
 import { repository } from "../../support/repository.ts";
 import { scratchFolder } from "../../support/scratch-folder.ts";
 import { servedClient } from "../../support/served-client.ts";
-import { nightly } from "../../support/variants.ts";
+import { extended, IS_EXTENDED } from "../../support/variants.ts";
 
 const HEAP_MIB = 512;
 const CPU_SECONDS = 60;
-/** The nightly run gives the slowest cases their full size. */
-const IS_NIGHTLY = nightly(true).length > 0;
 const ITEMS = DECODE_LIMITS.items - 100;
 
 const { etcd, client } = await servedClient();
@@ -64,7 +62,7 @@ const cbor = (items: number): Buffer => Buffer.from(`d9d9f79f${"a0".repeat(items
 
 test("JSON with many indented items is printed, compared and exported as a manifest", async () => {
   const key = "/registry/example.com/widgets/shop/w";
-  const value = nested(18, IS_NIGHTLY ? ITEMS : 100_000);
+  const value = nested(18, IS_EXTENDED ? ITEMS : 100_000);
   const last = `\n${"  ".repeat(18)}- 7\n`;
   const { revision } = (await client.put(key, value)).header;
   assertHas(await etcdctl(`get ${key} --decode -w json --print-value-only`), `\n${"    ".repeat(20)}7\n`);
@@ -103,7 +101,7 @@ test("the largest Helm release Secret and a schema of 3 MiB are within the limit
   const properties = Object.fromEntries(Array.from({ length: 125_000 }, (_, i) => [`p${i}`, { type: "bool" }]));
   const spec = Array.from({ length: 28 }).reduce<object>((inner) => ({ properties: inner }), properties);
   const values = JSON.stringify(pathToFileURL(join(repository, "src/apps/console/data/values.ts")));
-  const lists = IS_NIGHTLY ? Math.floor(DECODE_LIMITS.bytes / 3) - 1 : 1_000_000;
+  const lists = IS_EXTENDED ? Math.floor(DECODE_LIMITS.bytes / 3) - 1 : 1_000_000;
   const script = `const { valueDiff } = await import(${values});
     const entry = (value) => ({ key: Buffer.from("k"), value });
     const before = entry((await import("node:fs")).readFileSync(process.argv[1]));
@@ -127,15 +125,15 @@ test("import reads a YAML export of the values with the most lines and the longe
 
 test("import refuses a record beyond a limit before it has built it", async () => {
   const { quotedLength, lines } = YAML_RECORD_LIMITS;
-  const length = IS_NIGHTLY ? RECORD_LENGTH_MAX - 100 : 1 << 20;
+  const length = IS_EXTENDED ? RECORD_LENGTH_MAX - 100 : 1 << 20;
   for (const [text, reason] of [
     [`{"key":{"a":[${"{},".repeat(length / 3)}0]}}`, "too many items"],
     [`- key: [${"a,".repeat(length / 2)}]`, "too many items"],
     [`- key: ${"{".repeat(300)}a${"}".repeat(300)}`, "too many items"],
     [`- key: a\n  value: "${"a".repeat(quotedLength)}"`, "exceeds the limit of 12 MiB"],
-    ...nightly([`- key: a\n  value: |\n${"\n".repeat(lines)}    a`, "exceeds the limit of 2,000,000 lines"]),
+    ...extended([`- key: a\n  value: |\n${"\n".repeat(lines)}    a`, "exceeds the limit of 2,000,000 lines"]),
     // This input is fully parsed before it is found invalid.
-    ...nightly([`- value: "${"a".repeat(quotedLength - 2)}"`, 'has no "key"']),
+    ...extended([`- value: "${"a".repeat(quotedLength - 2)}"`, 'has no "key"']),
   ] as const)
     assertHas(await etcdctl(`import ${file(text)}`, 1), reason);
 });

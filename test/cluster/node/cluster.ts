@@ -66,7 +66,7 @@ export async function configureInit(node: KubeNode, settings: object = {}): Prom
   writeFileSync(path, documents.map((each) => stringify(each)).join("---\n"));
 }
 
-/** The node that `npm run test:cluster -- up` keeps, if ETCD_TS_NODE names one. */
+/** The node that `scripts/kubelet-node.ts up` keeps, if ETCD_TS_NODE names one. */
 export function keptNode(): KubeNode | undefined {
   const folder = process.env["ETCD_TS_NODE"];
   if (folder === undefined || folder === "") return undefined;

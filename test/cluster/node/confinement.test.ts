@@ -1,4 +1,9 @@
-/** A node cannot change the host, and leaves nothing behind however its owner exits. */
+/**
+ * A node cannot change the host, and leaves nothing behind however its owner exits.
+ *
+ * Programs: kubelet
+ * Runs alone: it fails if the host changes meanwhile.
+ */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";

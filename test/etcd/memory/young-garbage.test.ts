@@ -1,7 +1,6 @@
 /** Finished calls must be collected in V8's young generation. Otherwise they fill the heap until a full collection. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { extname } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 
@@ -9,7 +8,7 @@ import { fileURLToPath } from "node:url";
 const BYTES_MAX = 300;
 
 test("calls and short streams do not reach V8's old generation", () => {
-  const program = fileURLToPath(new URL(`../../support/promoted-calls${extname(import.meta.url)}`, import.meta.url));
+  const program = fileURLToPath(new URL("../../support/promoted-calls.ts", import.meta.url));
   const printed = execFileSync(process.execPath, [
     ...process.execArgv.filter((arg) => !arg.startsWith("--test")),
     program,

@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { freePort } from "../../support/free-port.ts";
-import { nightly } from "../../support/variants.ts";
+import { extended } from "../../support/variants.ts";
 import { absent, missing, type RunResult, reference, run } from "../reference.ts";
 
 const TOKEN = "admin-token";
@@ -25,13 +25,13 @@ export function missingKubernetes(version: KubernetesVersion): false | string {
   return missing("kubernetes-1.38") || absent("kubectl");
 }
 
-/** Declares a test for the newest version, and in the nightly run for 1.34 too. */
+/** Declares a test for the newest version, and in the extended run for 1.34 too. */
 export function testEachKubernetes(
   name: string,
   options: { readonly skip?: false | string; readonly timeout: number },
   body: (version: KubernetesVersion, t: TestContext) => Promise<void>,
 ): void {
-  for (const version of [...nightly("1.34"), "1.38"] as const) {
+  for (const version of [...extended("1.34"), "1.38"] as const) {
     const skip = missingKubernetes(version) || (options.skip ?? false);
     test(`${name} (Kubernetes ${version})`, { ...options, skip }, (t) => body(version, t));
   }

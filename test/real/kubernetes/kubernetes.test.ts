@@ -1,7 +1,6 @@
 /**
  * What this project is for: the API server of Kubernetes keeps its state in our members. Each test runs on 1.38,
- * nightly on 1.34 too, and is skipped where their programs are absent (docs/internals/testing.md says where they come
- * from).
+ * in the extended run on 1.34 too, and is skipped where their programs are absent.
  */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";

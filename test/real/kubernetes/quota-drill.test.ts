@@ -1,6 +1,6 @@
 /**
  * PersistentVolumes, Helm's Secrets and a custom resource each fill the quota under a real API server. Every command
- * that doctor prints is pasted into a shell unedited, and no object may be lost by that. It runs outside CI.
+ * that doctor prints is pasted into a shell unedited, and no object may be lost by that.
  */
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";

@@ -1,6 +1,8 @@
 /**
  * Three control planes, each on its own member as under kubeadm. The disk of etcd's leader stalls for 20 s, twice as
- * long as a controller may fail to renew its lease, and no controller may lose its leadership. It runs outside CI.
+ * long as a controller may fail to renew its lease, and no controller may lose its leadership.
+ *
+ * Runs alone: on a busy machine, a controller can lose its lease without any fault.
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";

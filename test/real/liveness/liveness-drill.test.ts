@@ -1,6 +1,8 @@
 /**
  * Runs random sequences of operators' steps and faults on stock etcd and then on etcd-ts, with default flags. Wherever
  * etcd serves every acknowledged write, etcd-ts must too. `SEQUENCES` sets their number, and `SEED` the first seed.
+ *
+ * Programs: etcd
  */
 import assert from "node:assert/strict";
 import { availableParallelism } from "node:os";
@@ -72,7 +74,7 @@ describe("random operators' steps and faults", options, () => {
       if (verdict === undefined) return;
       const { failure, logEnds } = ours.failure === undefined ? etcd : ours;
       const done = steps.slice(0, failure!.at + 1).map((step) => `  ${stepText(step)}`);
-      const replay = `replay: SEED=${seed} SEQUENCES=1 npm run test:liveness`;
+      const replay = `replay: SEED=${seed} SEQUENCES=1 npm run test:extended -- liveness`;
       assert.fail(
         [`${verdict} at the last step:`, ...done, ...ours.vouched, failure!.error, logEnds, replay].join("\n"),
       );

@@ -72,12 +72,12 @@ test("the standby, beside a cluster that requires certificates", { skip: skip ||
 function clone(): string[] {
   const manifest = { ...(JSON.parse(read("package.json")) as object), dependencies: {}, optionalDependencies: {} };
   return [
-    'mkdir -p etcd-ts/scripts project; ln -s "$REPOSITORY/node_modules" .; cp -r "$REPOSITORY"/{dist,proto} etcd-ts',
+    'mkdir -p etcd-ts/scripts/test project; ln -s "$REPOSITORY/node_modules" .; cp -r "$REPOSITORY"/{dist,proto} etcd-ts',
     "cd etcd-ts; export npm_config_offline=true npm_config_update_notifier=false npm_config_prefix=$HOME/global",
     write("package.json", JSON.stringify(manifest)),
-    ...["setup", "build", "npm-prepare", "test", "bench"].flatMap((name) => [
-      `test -f "$REPOSITORY/scripts/${name}.mjs"`,
-      write(`scripts/${name}.mjs`, `console.error("ran ${name}", ...process.argv.slice(2))`),
+    ...["setup.mjs", "build.mjs", "npm-prepare.mjs", "test/main.ts", "bench.mjs"].flatMap((name) => [
+      `test -f "$REPOSITORY/scripts/${name}"`,
+      write(`scripts/${name}`, `console.error("ran ${name.split(/[./]/)[0]}", ...process.argv.slice(2))`),
     ]),
   ];
 }

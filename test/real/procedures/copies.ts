@@ -1,7 +1,7 @@
 /** Procedures that copy a data directory: file backups, kubeadm's rollback, clones, and a move to another disk. */
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
-import { nightly } from "../../support/variants.ts";
+import { extended } from "../../support/variants.ts";
 import { backUp, backupOf, copy, ETCD_FOLDERS, putBack, remove, settle } from "./files.ts";
 import type { Procedure } from "./procedure.ts";
 import { base64, type Machine, type Site, shell } from "./site.ts";
@@ -126,6 +126,6 @@ export const COPIES: readonly Procedure[] = [
   kubeadmRollback(1),
   kubeadmRollback(3),
   clone("live"),
-  ...nightly(clone("quiet")),
+  ...extended(clone("quiet")),
   lostWrites,
 ];

@@ -1,6 +1,6 @@
 /** Procedures in which stock etcd runs between two runs of the server, whose own files are stale afterwards. */
 import { join } from "node:path";
-import { nightly } from "../../support/variants.ts";
+import { extended } from "../../support/variants.ts";
 import { reference } from "../reference.ts";
 import { backUp, backupOf, copy, ETCD_FOLDERS, remove, settle } from "./files.ts";
 import type { Procedure } from "./procedure.ts";
@@ -65,7 +65,7 @@ export const ROLLBACKS: readonly Procedure[] = [
   thereAndBack(1, "SIGTERM"),
   thereAndBack(1, "SIGKILL"),
   thereAndBack(3, "SIGTERM"),
-  ...nightly(thereAndBack(3, "SIGKILL")),
+  ...extended(thereAndBack(3, "SIGKILL")),
   olderData,
   forcedByStock,
 ];

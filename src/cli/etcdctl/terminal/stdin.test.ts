@@ -4,7 +4,7 @@ import { test } from "node:test";
 
 test("a piped password is its whole line, with or without a prompt", () => {
   // The module under test: its TypeScript source or its compiled form.
-  const module = import.meta.url.replace(/\.test(\.[jt]s)$/, "$1");
+  const module = import.meta.resolve("./stdin.ts");
   const script = `import { askPassword, readPipedPassword } from ${JSON.stringify(module)};
     const passwords = [readPipedPassword(), readPipedPassword(), await askPassword(""), await askPassword("")];
     process.stdout.write(JSON.stringify(passwords));`;

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
-import { existsSync, readFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { describe, it } from "node:test";
-import { fileURLToPath } from "node:url";
 import { SimulatedClock } from "../../../../test/sim/clock.ts";
 import { SimulatedDisk } from "../../../../test/sim/disk.ts";
 import { SeededRandom } from "../../../../test/sim/random.ts";
+import { repository } from "../../../../test/support/repository.ts";
 import { FileError, type FileSystem } from "../../../base/io/file-system.ts";
 import { SILENT_LOGGER } from "../../../base/io/logger.ts";
 import type { Snapshot } from "../../../base/proto/generated/raft.ts";
@@ -186,7 +186,7 @@ describe("Snapshotter", () => {
 
 describe("a .snap file", () => {
   it("from real etcd is decoded, and encodes to the same bytes again", () => {
-    const golden = join(root(), "test/golden/wal");
+    const golden = join(repository, "test/golden/wal");
     const { snapFile, memberId } = JSON.parse(readFileSync(join(golden, "facts.json"), "utf8")) as {
       snapFile: string;
       memberId: string;
@@ -219,9 +219,3 @@ describe("a .snap file", () => {
     assert.equal(parseDatabaseFileName("db"), undefined);
   });
 });
-
-function root(): string {
-  let folder = dirname(fileURLToPath(import.meta.url));
-  while (!existsSync(join(folder, "tsconfig.core.json"))) folder = dirname(folder);
-  return folder;
-}

@@ -1,10 +1,8 @@
 import assert from "node:assert/strict";
-import { existsSync, readFileSync } from "node:fs";
-import { dirname, join } from "node:path";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { fuzzRounds } from "../../../../../test/support/fuzz-rounds.ts";
 import { Prng } from "../../../../../test/support/prng.ts";
+import { readRepositoryFile } from "../../../../../test/support/repository.ts";
 import { freshSeed } from "../../../../../test/support/seed.ts";
 import { Entry, Message, MessageType } from "../../../../base/proto/generated/raft.ts";
 import { ByteQueue } from "./byte-queue.ts";
@@ -13,13 +11,8 @@ import { MsgAppStreamDecoder, MsgAppStreamEncoder } from "./msgapp-stream.ts";
 import { decodePeerMessage, isLinkHeartbeat, LINK_HEARTBEAT, MESSAGE_BYTES_MAX } from "./peer-message.ts";
 import type { StreamDecoder, StreamEncoder } from "./stream-codec.ts";
 
-const root = ((): string => {
-  for (let dir = dirname(fileURLToPath(import.meta.url)); ; dir = dirname(dir))
-    if (existsSync(join(dir, "tsconfig.core.json"))) return dir;
-})();
-
 /** Recorded between real members by test/real/record-peer-streams.ts. */
-const golden = JSON.parse(readFileSync(join(root, "test", "golden", "peer-streams.golden.json"), "utf8")) as {
+const golden = JSON.parse(readRepositoryFile("test/golden/peer-streams.golden.json")) as {
   streams: { kind: "msgapp" | "message"; from: string; to: string; body: string }[];
   posts: { body: string }[];
   snapshots: { message: string }[];

@@ -1,17 +1,15 @@
-/** The runner behind `npm test` and the suites with real programs: what it reports as passed and as failed. */
+/** What the runner reports as passed and as failed. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
+import { join } from "node:path";
 import { afterEach, beforeEach, test } from "node:test";
-import { pathToFileURL } from "node:url";
 
-const runner = pathToFileURL(resolve("scripts/run-test-files.mjs")).href;
+const runner = import.meta.resolve("./run-files.ts");
 let root: string;
 beforeEach(() => {
   root = mkdtempSync(join(tmpdir(), "runner-"));
-  mkdirSync(join(root, "build"));
 });
 afterEach(() => rmSync(root, { recursive: true, force: true }));
 
@@ -22,16 +20,18 @@ function run(...bodies: readonly string[]): {
   readonly code: number | null;
 } {
   const files = bodies.map((body, i) => {
-    const file = `build/${i}${/alone|background/.exec(body)?.[0] ?? ""}.test.mjs`;
-    const head = 'import { describe, it, test } from "node:test";\n';
-    writeFileSync(join(root, file), head + body);
-    return file;
+    const path = join(root, `${i}.test.mjs`);
+    const head = `import { describe, it, test } from "node:test";\nprocess.chdir(import.meta.dirname);\n`;
+    writeFileSync(path, head + body);
+    const programs = body.includes("program") ? ["default"] : [];
+    return { path, programs, isAlone: body.includes("alone"), isBackground: body.includes("background") };
   });
-  const script = `import { runTestFiles } from ${JSON.stringify(runner)};
-await runTestFiles(${JSON.stringify(root)}, ${JSON.stringify(files)}, {
-  isAlone: (file) => file.includes("alone"),
-  isBackground: (file) => file.includes("background"),
-});`;
+  // The installation ends when a test creates the file "compiled", or at once.
+  const script = `import { existsSync } from "node:fs";
+import { setTimeout } from "node:timers/promises";
+import { runFiles } from ${JSON.stringify(runner)};
+const install = async () => { while (!existsSync(${JSON.stringify(join(root, "compiled"))})) await setTimeout(10); };
+await runFiles(${JSON.stringify(files)}, { installed: ${bodies.join().includes("compiled")} && install() });`;
   const { NODE_TEST_CONTEXT: _, ...env } = process.env;
   const ran = spawnSync(process.execPath, ["--input-type=module", "--eval", script], { encoding: "utf8", env });
   return { last: ran.stdout.trimEnd().split("\n").at(-1)!, out: ran.stdout, code: ran.status };
@@ -75,13 +75,22 @@ test("failed test names are printed just above the last line, so that the tail o
   assert.deepEqual(out.trimEnd().split("\n").slice(-3, -1).sort(), ["failed: bad", "failed: worse"]);
 });
 
-test("a file that runs alone comes after the others, and the results of all count", () => {
+test("no other file runs beside one that is alone, and the results of all count", () => {
   const files = 'import { accessSync, writeFileSync } from "node:fs";\n';
   const { last, code } = run(
-    `${files}test("alone", () => accessSync("done"));`,
-    `${files}test("a", () => {});\ntest("bad", () => { throw 1; });\nsetTimeout(() => writeFileSync("done", ""), 200);`,
+    `${files}test("a", () => accessSync("done"));\ntest("bad", () => { throw 1; });`,
+    `${files}test("alone", () => {});\nsetTimeout(() => writeFileSync("done", ""), 200);`,
   );
   assert.deepEqual([last, code], ["2 passed, 1 failed", 1]);
+});
+
+test("while programs are installed, only the files that need none run", () => {
+  const files = 'import { accessSync, writeFileSync } from "node:fs";\n';
+  const { last } = run(
+    `${files}test("with a program", () => accessSync("compiled"));`,
+    `${files}test("a", () => {});\nsetTimeout(() => writeFileSync("compiled", ""), 200);`,
+  );
+  assert.equal(last, "2 passed, 0 failed");
 });
 
 test("a file in the background has the lowest priority, runs beside one that is alone, and counts", () => {
@@ -106,7 +115,7 @@ test("a file that cannot be loaded has failed, and its error is printed", () => 
 test("an error after a test's end fails its file", () => {
   const { code, out } = run('test("a", () => void setTimeout(() => Promise.reject(new Error("too late")), 50));');
   assert.equal(code, 1);
-  assert.match(out, /too late.*^failed: build\/0.test.mjs exited with 1$/ms);
+  assert.match(out, /too late.*^failed: \S+\/0.test.mjs exited with 1$/ms);
 });
 
 test("a test file that exits its process counts as failed", () => {
@@ -122,8 +131,8 @@ test("etcd's environment variables are not passed to tests, and gRPC uses no pro
 });
 
 test("each file gets a progress line, and a failure is printed before later files finish", () => {
-  const { out } = run('test("bad", () => { throw new Error("not today"); });', 'test("alone", () => {});');
-  assert.match(out, /^\[1\/2\] FAIL +[\d.]+ s {2}build\/0.*not today.*\n\[2\/2\] ok +[\d.]+ s {2}build\/1/s);
+  const { out } = run('test("alone", () => { throw new Error("not today"); });', 'test("a", () => {});');
+  assert.match(out, /^\[1\/2\] FAIL +[\d.]+ s {2}\S+\/0.*not today.*\n\[2\/2\] ok +[\d.]+ s {2}\S+\/1\.test/s);
 });
 
 test("a missing program is a failure in CI and a skip elsewhere", (t) => {
