@@ -5,6 +5,7 @@ import type { AddressInfo } from "node:net";
 import { test } from "node:test";
 import { NodeClock } from "../../base/io/node/clock.ts";
 import { SnapshotResponse, StatusResponse } from "../../base/proto/generated/rpc.ts";
+import { startEtcd } from "../../start/index.ts";
 import { EtcdClient } from "../etcd-client.ts";
 
 function enveloped(message: Uint8Array): Buffer {
@@ -38,4 +39,14 @@ test("snapshot() derives its deadline from the database size, and is canceled wh
   onStall();
   await closed;
   await assert.rejects(chunks.next(), { kind: "CallTimeout", message: /nothing was read from it for 60 s/ });
+});
+
+test("a snapshot() that was left unread does not keep the process alive after close()", async () => {
+  const timers = (): number => process.getActiveResourcesInfo().filter((kind) => kind === "Timeout").length;
+  await using etcd = await startEtcd();
+  const client = new EtcdClient({ endpoints: etcd.clientUrl });
+  await client.maintenance.snapshot().next();
+  await client.close();
+  await etcd.close();
+  assert.equal(timers(), 0);
 });

@@ -106,7 +106,6 @@ export async function* replies<Q extends object, R extends object>(
     const stream = new ReplyStream(caller, options.signal);
     stream.open(connection, method.path, method.request.encode(request), options.timeoutMs ?? limits?.timeoutMs);
     let hasResponse = false;
-    let stall: Timer | undefined;
     if (renewals < RENEWALS_MAX)
       void reopenAfterLogin(caller, connection, {
         isSilent: () => stream.isSilent,
@@ -118,9 +117,8 @@ export async function* replies<Q extends object, R extends object>(
         hasResponse = true;
         const response = decodedReply(method.response, ownBytes(reply));
         if (response instanceof EtcdError) throw response;
-        stall = limits && caller.clock.setTimer(limits.stallMs, () => stream.failStalled(limits.stallMs));
+        if (limits !== undefined) stream.expectRead(limits.stallMs);
         yield response;
-        stall?.cancel();
       }
       return;
     } catch (error) {
@@ -128,7 +126,6 @@ export async function* replies<Q extends object, R extends object>(
         throw error;
       tokens.forget(token);
     } finally {
-      stall?.cancel();
       stream.cancel();
     }
   }
@@ -161,6 +158,7 @@ class ReplyStream implements CallListener {
   #ended = false;
   #paused = false;
   #wake: (() => void) | undefined;
+  #stall: Timer | undefined;
 
   constructor(caller: Caller, signal: AbortSignal | undefined) {
     this.#caller = caller;
@@ -207,14 +205,18 @@ class ReplyStream implements CallListener {
     this.cancel();
   }
 
-  /** Fails the stream because its reader has stalled, unless the server has already sent everything. */
-  failStalled(stallMs: number): void {
-    const message = `the stream was given up, since nothing was read from it for ${stallMs / 1000} s`;
-    if (!this.#ended) this.closeWith(new EtcdError("CallTimeout", GrpcCode.DeadlineExceeded, message));
+  /** Fails the stream unless its reader calls `next()` in time, or the server has sent everything by then. */
+  expectRead(stallMs: number): void {
+    if (this.#ended) return;
+    this.#stall = this.#caller.clock.setTimer(stallMs, () => {
+      const message = `the stream was given up, since nothing was read from it for ${stallMs / 1000} s`;
+      this.closeWith(new EtcdError("CallTimeout", GrpcCode.DeadlineExceeded, message));
+    });
   }
 
   /** Returns the next message, or undefined at the end of the stream. */
   async next(): Promise<Uint8Array | undefined> {
+    this.#stall?.cancel();
     while (this.#queue.length === 0 && !this.#ended) {
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
@@ -242,6 +244,7 @@ class ReplyStream implements CallListener {
 
   #end(): void {
     this.#ended = true;
+    this.#stall?.cancel();
     this.#caller.unregister(this);
     forgetAborted(this.#signal, this.#onAbort);
     this.#wake?.();
