@@ -4,6 +4,8 @@
  *
  * Durability is tracked per 512-byte sector. A sector that was written since its last sync has an undo copy of its
  * durable contents. A power loss decides at random for each such sector whether to restore that copy.
+ *
+ * Pages are copied on write, so an undo copy, a sync and a crashed file only refer to them.
  */
 import type { SeededRandom } from "./random.ts";
 
@@ -11,9 +13,12 @@ export const SECTOR_BYTES = 512;
 const PAGE_BYTES = 4096;
 /** A torn sector is cut at a word boundary, because memory buses and disks move whole words. */
 const WORD_BYTES = 8;
+const ZERO_PAGE = new Uint8Array(PAGE_BYTES);
+
+const pageOf = (sector: number): number => Math.floor((sector * SECTOR_BYTES) / PAGE_BYTES);
 
 interface Dirty {
-  /** The durable bytes; undefined: zeros. */
+  /** A page in which the sector has its durable bytes; undefined: zeros. */
   platter: Uint8Array | undefined;
   /** Number of the last write to the sector. */
   write: number;
@@ -25,11 +30,14 @@ interface Dirty {
 export interface SyncPoint {
   readonly write: number;
   readonly size: number;
-  readonly sectors: ReadonlyMap<number, Uint8Array>;
+  /** For each sector, its page at that moment. */
+  readonly sectors: ReadonlyMap<number, Uint8Array | undefined>;
 }
 
 export class DiskContent {
   readonly #pages: Map<number, Uint8Array>;
+  /** The pages that nothing else refers to, and that may change in place. */
+  readonly #private: Set<number> = new Set();
   readonly #dirty: Map<number, Dirty>;
   #size: number;
   #durableSize: number;
@@ -103,7 +111,7 @@ export class DiskContent {
           if ((number + 1) * SECTOR_BYTES > size) this.#soil(number);
         }
         if (page > last || size % PAGE_BYTES === 0) this.#pages.delete(page);
-        else this.#pages.get(page)!.fill(0, size % PAGE_BYTES);
+        else this.#page(page).fill(0, size % PAGE_BYTES);
       }
       this.#reservedPages = Math.min(this.#reservedPages, Math.ceil(size / PAGE_BYTES));
     }
@@ -118,11 +126,11 @@ export class DiskContent {
 
   /** Begins a sync of the whole file, or of the sectors that overlap a range. */
   beginSync(position: number = 0, length: number = Number.POSITIVE_INFINITY): SyncPoint {
-    const sectors = new Map<number, Uint8Array>();
+    const sectors = new Map<number, Uint8Array | undefined>();
     for (const [sector, { forgotten }] of this.#dirty) {
       const at = sector * SECTOR_BYTES;
       if (!forgotten && at + SECTOR_BYTES > position && at < position + length)
-        sectors.set(sector, this.#sector(sector));
+        sectors.set(sector, this.#sharePage(sector));
     }
     return { write: this.#write, size: this.#size, sectors };
   }
@@ -149,8 +157,10 @@ export class DiskContent {
   flipBit(position: number, bit: number): void {
     const mask = 1 << bit;
     this.#page(Math.floor(position / PAGE_BYTES))[position % PAGE_BYTES]! ^= mask;
-    const platter = this.#dirty.get(Math.floor(position / SECTOR_BYTES))?.platter;
-    if (platter !== undefined) platter[position % SECTOR_BYTES]! ^= mask;
+    const dirty = this.#dirty.get(Math.floor(position / SECTOR_BYTES));
+    if (dirty?.platter === undefined) return;
+    dirty.platter = dirty.platter.slice();
+    dirty.platter[position % PAGE_BYTES]! ^= mask;
   }
 
   /**
@@ -161,7 +171,8 @@ export class DiskContent {
     options: { readonly powerLoss: boolean; readonly tornSectors: boolean },
   ): DiskContent {
     const after = new DiskContent();
-    for (const [page, bytes] of this.#pages) after.#pages.set(page, bytes.slice());
+    for (const [page, bytes] of this.#pages) after.#pages.set(page, bytes);
+    this.#private.clear();
     after.#size = this.#size;
     after.#reservedPages = this.#reservedPages;
     if (!options.powerLoss) {
@@ -173,12 +184,9 @@ export class DiskContent {
     for (const [sector, { platter }] of this.#dirty) {
       const fate = random.integer(options.tornSectors ? 3 : 2);
       if (fate === 0) continue;
-      const old = platter ?? new Uint8Array(SECTOR_BYTES);
-      if (fate === 2) {
-        const cut = WORD_BYTES * (1 + random.integer(SECTOR_BYTES / WORD_BYTES - 1));
-        old.set(this.#sector(sector).subarray(0, cut));
-      }
-      after.#putSector(sector, old);
+      const cut = fate === 2 ? WORD_BYTES * (1 + random.integer(SECTOR_BYTES / WORD_BYTES - 1)) : 0;
+      const at = (sector * SECTOR_BYTES) % PAGE_BYTES;
+      after.#page(pageOf(sector)).set((platter ?? ZERO_PAGE).subarray(at + cut, at + SECTOR_BYTES), at + cut);
     }
     // The length is as uncertain as the data: it is the old one, the new one, or, if the file grew in steps, one in
     // between.
@@ -198,9 +206,8 @@ export class DiskContent {
   #soil(sector: number): void {
     const dirty = this.#dirty.get(sector);
     if (dirty === undefined) {
-      const known = this.#pages.has(Math.floor((sector * SECTOR_BYTES) / PAGE_BYTES));
       this.#dirty.set(sector, {
-        platter: known ? this.#sector(sector) : undefined,
+        platter: this.#sharePage(sector),
         write: this.#write,
         forgotten: false,
       });
@@ -211,25 +218,20 @@ export class DiskContent {
     }
   }
 
+  /** The page, for a change. */
   #page(page: number): Uint8Array {
     let bytes = this.#pages.get(page);
-    if (bytes === undefined) {
-      bytes = new Uint8Array(PAGE_BYTES);
+    if (bytes === undefined || !this.#private.has(page)) {
+      bytes = bytes?.slice() ?? new Uint8Array(PAGE_BYTES);
       this.#pages.set(page, bytes);
+      this.#private.add(page);
     }
     return bytes;
   }
 
-  #sector(sector: number): Uint8Array {
-    const at = sector * SECTOR_BYTES;
-    const page = this.#pages.get(Math.floor(at / PAGE_BYTES));
-    return page === undefined
-      ? new Uint8Array(SECTOR_BYTES)
-      : page.slice(at % PAGE_BYTES, (at % PAGE_BYTES) + SECTOR_BYTES);
-  }
-
-  #putSector(sector: number, bytes: Uint8Array): void {
-    const at = sector * SECTOR_BYTES;
-    this.#page(Math.floor(at / PAGE_BYTES)).set(bytes, at % PAGE_BYTES);
+  /** The page of a sector as it is now. Later writes do not change it. */
+  #sharePage(sector: number): Uint8Array | undefined {
+    this.#private.delete(pageOf(sector));
+    return this.#pages.get(pageOf(sector));
   }
 }
