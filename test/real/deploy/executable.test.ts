@@ -1,7 +1,8 @@
 /** The release tarball, and its executable in a read-only root file system without Node. */
+
 import assert from "node:assert/strict";
 import { chownSync, existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync } from "node:fs";
-import { basename, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { ACCESS_KEY, SECRET_KEY } from "../../recovery/test-credentials.ts";
 import { CertificateAuthority } from "../../support/certificate-authority.ts";
@@ -9,6 +10,7 @@ import { startAzurite } from "../azurite.ts";
 import { startMinio } from "../minio.ts";
 import { missing, mustRun, repository, run, temporaryFolder } from "../reference.ts";
 import { FEDERATED_TOKEN, startTokenService } from "../token-service.ts";
+import { builtTarball } from "./built-release.ts";
 import { Container, type ContainerOptions, copyNodeLibraries, type Mount, writeFiles } from "./container.ts";
 import { enterSandbox, must } from "./sandbox.ts";
 
@@ -17,7 +19,7 @@ const USER = 1000;
 const CLIENT_URL = "http://127.0.0.1:2379";
 const folder = temporaryFolder("executable");
 after(folder.remove);
-const [out, unpacked, root] = [join(folder.path, "out"), join(folder.path, "unpacked"), join(folder.path, "root")];
+const [unpacked, root] = [join(folder.path, "unpacked"), join(folder.path, "root")];
 const etcd = join(root, "usr/local/bin/etcd");
 const shipped = (name: string): string => readFileSync(join(unpacked, name), "utf8");
 
@@ -54,8 +56,7 @@ describe("the release", { skip }, () => {
   let libraries: string[];
 
   before(() => {
-    const release = [process.execPath, "scripts/release/main.ts", "--out", out];
-    tarball = must(release, { cwd: repository }).trim();
+    tarball = builtTarball(folder.path);
     for (const path of [unpacked, join(root, "usr/local/bin")]) mkdirSync(path, { recursive: true });
     must(["tar", "-xzf", tarball, "-C", unpacked, "--strip-components=1"]);
     for (const name of ["etcd", "etcdctl", "etcdutl"]) renameSync(join(unpacked, name), join(etcd, "..", name));
@@ -65,7 +66,7 @@ describe("the release", { skip }, () => {
 
   test("has checksums, licences, an SBOM, and a guide that names every system library", () => {
     assert.match(basename(tarball), /^etcd-ts-v[\w.-]+-linux-\w+\.tar\.gz$/);
-    assert.equal(must(["sha256sum", "--check", "SHA256SUMS"], { cwd: out }).match(/: OK$/gm)?.length, 2);
+    assert.equal(must(["sha256sum", "--check", "SHA256SUMS"], { cwd: dirname(tarball) }).match(/: OK$/gm)?.length, 2);
     const { components } = JSON.parse(shipped("sbom.cdx.json")) as { components: { name: string; version: string }[] };
     const versions = new Map(components.map(({ name, version }) => [name, version]));
     const manifest = JSON.parse(readFileSync(join(repository, "package.json"), "utf8")) as { dependencies: object };

@@ -4,22 +4,23 @@
  */
 import assert from "node:assert/strict";
 import { cpSync, readdirSync, rmSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { after, describe, test } from "node:test";
 import type { Report } from "../../../src/apps/doctor/report.ts";
 import { shellQuote } from "../../../src/base/text/shell-quote.ts";
 import { findingsApartFromLoad } from "../../support/load-findings.ts";
 import { codeBlocks } from "../../support/manual.ts";
+import { builtTarball } from "../deploy/built-release.ts";
 import { Machine, machinesMissing } from "../deploy/machine.ts";
-import { enterSandbox, must } from "../deploy/sandbox.ts";
-import { repository, temporaryFolder } from "../reference.ts";
+import { enterSandbox } from "../deploy/sandbox.ts";
+import { temporaryFolder } from "../reference.ts";
 import { guide, inline } from "./shell.ts";
 
 /** Python, and so Patroni and Ansible, verifies a server like this by default. */
 const VERIFY_STRICTLY = "openssl verify -x509_strict -CAfile ca.crt a/server.crt";
 const skip = machinesMissing() || enterSandbox("age-keygen", "jq", "nsenter", "openssl", "systemctl");
 const folder = temporaryFolder("production");
-const release = process.env["ETCD_TS_RELEASE"] ?? join(folder.path, "release");
+let release: string;
 const running = new Set<Machine>();
 after(async () => {
   for (const machine of running) await machine.destroy();
@@ -116,8 +117,7 @@ describe("the guides' path under systemd", { skip }, () => {
     });
 
   step("install.md and cluster.md start three members", async () => {
-    if (process.env["ETCD_TS_RELEASE"] === undefined)
-      must([process.execPath, "scripts/release/main.ts", "--out", release], { cwd: repository });
+    release = process.env["ETCD_TS_RELEASE"] ?? dirname(builtTarball(folder.path));
     workstation = await install("workstation", "10.0.0.100");
     members = [await install("a", "10.0.0.1"), await install("b", "10.0.0.2"), await install("c", "10.0.0.3")];
     workstation.paste(guide("cluster", "Create the keys"), guide("cluster", "Configure the members"));
