@@ -26,11 +26,11 @@ const { authenticate } = AuthService;
 const { observe } = ElectionService;
 
 /**
- * Writes the key "large" with one megabyte, and many keys under "small/". Resolves to what another client's calls need.
+ * Writes the key "large" with one megabyte, and keys under "small/". Resolves to what another client's calls need.
  */
 export async function fillForHoarders(channel: GrpcChannel, hoarder?: Hoarder): Promise<CallOptions> {
   await channel.unary(put.path, put.request.encode({ key: utf8("large"), value: new Uint8Array(MEGABYTE) }));
-  for (let first = 0; first < SMALL_KEYS; first += 125) {
+  for (let first = 0; first < (hoarder?.needsSmallKeys ? SMALL_KEYS : 1); first += 125) {
     const success = Array.from({ length: 125 }, (_, i) => ({
       requestPut: { key: utf8(`small/${first + i}`), value: new Uint8Array(30) },
     }));
@@ -142,12 +142,14 @@ export const HOARDERS: readonly Hoarder[] = [
     name: "lists without a window",
     bytesPerRequest: MEGABYTE,
     connections: 1,
+    needsSmallKeys: true,
     begin: streams(range.path, enveloped(range.request.encode(SMALL))),
   },
   {
     name: "lists by value without a window",
     bytesPerRequest: MEGABYTE,
     connections: 1,
+    needsSmallKeys: true,
     begin: streams(range.path, enveloped(range.request.encode({ ...SMALL, sortTarget: 4, sortOrder: 1 }))),
   },
   {

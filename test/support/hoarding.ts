@@ -29,6 +29,8 @@ export interface Hoarder {
   readonly needsContainer?: true;
   /** The client has no password, and the server requires one. */
   readonly needsAuth?: true;
+  /** The client lists the keys under "small/". */
+  readonly needsSmallKeys?: true;
   /** The client never reads from its socket. */
   readonly readsNothing?: true;
   /** For a new connection, returns the bytes to send first and a function that gives the bytes of each request. */

@@ -6,8 +6,13 @@ export async function until(
   what: string = String(holds),
   limitMs: number = 60_000,
 ): Promise<void> {
-  for (const endMs = performance.now() + limitMs; !(await holds()); await delay(5))
-    if (performance.now() > endMs) throw new Error(`not within ${limitMs} ms: ${what}`);
+  const startMs = performance.now();
+  while (!(await holds())) {
+    const waitedMs = performance.now() - startMs;
+    if (waitedMs > limitMs) throw new Error(`not within ${limitMs} ms: ${what}`);
+    // Most conditions hold at once. Checking the others 200 times a second would keep a core busy.
+    await delay(Math.min(5 + waitedMs / 20, 100));
+  }
 }
 
 type Poller = (what: string, holds: () => boolean | Promise<boolean>, log?: () => string) => Promise<void>;

@@ -77,8 +77,8 @@ function etcdutlOn(disk: SimulatedDisk) {
 }
 
 /** Creates a simulated disk with the snapshot, and a data directory restored from it. */
-async function machine(seed = 1) {
-  const disk = new SimulatedDisk({ clock: { setTimer: atOnce }, random: new SeededRandom(seed) });
+async function machine() {
+  const disk = new SimulatedDisk({ clock: { setTimer: atOnce }, random: new SeededRandom(1) });
   const etcdutl = etcdutlOn(disk);
   const file = await disk.open("snapshot.db", "create");
   await file.writev([snapshot], 0);
@@ -88,9 +88,19 @@ async function machine(seed = 1) {
   return { disk, etcdutl };
 }
 
+/** Returns a function that gives a new copy of one such machine, which is much quicker than a restore. */
+async function machines() {
+  const original = (await machine()).disk;
+  return () => {
+    const disk = original.crash({ powerLoss: false });
+    return { disk, etcdutl: etcdutlOn(disk) };
+  };
+}
+
 for (const command of COMMANDS) {
   test(`${command.slice(0, 2).join(" ")} on a bad disk fails with a one-line error, and loses no keys`, async () => {
-    const sound = await machine();
+    const copy = await machines();
+    const sound = copy();
     const hash = await sound.etcdutl("hashkv", DATABASE);
     const operationsBefore = sound.disk.operations;
     const expected = await sound.etcdutl(...command);
@@ -100,7 +110,7 @@ for (const command of COMMANDS) {
     for (const fault of FAULTS) {
       for (let skip = 0; skip < operations; skip++) {
         const where = `${fault.code} after ${skip} operations`;
-        const { disk, etcdutl } = await machine();
+        const { disk, etcdutl } = copy();
         // A defragmentation goes on if it cannot read the record, so a failed close would be its first error.
         disk.inject({ ...fault, skip, ...(command[0] === "defrag" && fault.followedBy && { path: "member/snap" }) });
         const result = await etcdutl(...command).catch((error: unknown) => assert.fail(`${where}: ${String(error)}`));
@@ -123,7 +133,8 @@ for (const command of COMMANDS) {
 }
 
 test("a restore that is killed, or loses power, leaves no empty cluster behind, and can be repeated", async () => {
-  const sound = await machine();
+  const copy = await machines();
+  const sound = copy();
   const hash = await sound.etcdutl("hashkv", DATABASE);
   const operationsBefore = sound.disk.operations;
   await sound.etcdutl(...RESTORE, "other");
@@ -133,7 +144,7 @@ test("a restore that is killed, or loses power, leaves no empty cluster behind, 
   for (const powerLoss of [false, true]) {
     for (let operation = 1; operation <= operations; operation++) {
       const where = `at operation ${operation}${powerLoss ? ", without power" : ""}`;
-      const { disk: dying, etcdutl: doomed } = await machine(operation);
+      const { disk: dying, etcdutl: doomed } = copy();
       const died = new Promise<void>((resolve) => dying.dieAt(dying.operations + operation, resolve));
       await Promise.race([died, doomed(...RESTORE, "other")]);
       const disk = dying.crash({ powerLoss });
@@ -165,8 +176,9 @@ test("a restore durably marks its directory before copying anything, even if the
 });
 
 test("of two restores into one directory, exactly one fails, whenever the second starts", async () => {
+  const copy = await machines();
   for (let turns = 0, overlaps = true; overlaps; turns++) {
-    const { etcdutl } = await machine();
+    const { etcdutl } = copy();
     let hasEnded = false;
     const first = etcdutl(...RESTORE, "other").finally(() => {
       hasEnded = true;
