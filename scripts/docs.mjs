@@ -18,7 +18,8 @@ if (!existsSync(program)) {
   writeFileSync(join(home, "package.json"), JSON.stringify({ private: true }));
   runOrExit("npm", ["install", "--no-audit", "--no-fund", "--save-exact", ...PACKAGES], home);
 }
-const typedoc = [program, "--options", join(root, "typedoc.json")];
+// `npm run types` checks the types, in a fraction of the time.
+const typedoc = [program, "--options", join(root, "typedoc.json"), "--skipErrorChecking"];
 // Every declaration of the client and the embedded server must have a doc comment.
 const strict = ["Class", "Function", "Interface"].flatMap((kind) => ["--requiredToBeDocumented", kind]);
 const codec = ["--intentionallyNotExported", "src/base/proto/message-codec.ts:MessageCodec"];
