@@ -29,6 +29,8 @@ export interface TestFile {
   readonly isAlone: boolean;
   /** It only computes, and has no deadline in real time. It runs at the lowest priority, on the CPU that is left. */
   readonly isBackground: boolean;
+  /** It looks at the memory of its own process, or at V8's code cache, so V8 must keep its default flags. */
+  readonly needsV8Defaults: boolean;
 }
 
 /** All test files, the longest first. */
@@ -51,6 +53,7 @@ export function describeFile(path: string, text: string, seconds: number): TestF
       /^ \* Programs: (.+)$/m.exec(header)?.[1]?.split(" ") ?? (path.startsWith("test/real/") ? ["default"] : []),
     isAlone: /^ \* Runs alone: /m.test(header),
     isBackground: COMPUTING.test(path),
+    needsV8Defaults: /"node:v8"|\/(garbage|compiled-code)\.ts"|\bmemoryUsage\b/.test(text),
   };
 }
 

@@ -1,6 +1,7 @@
 /** The test runner behind `npm test`, `.ci/run` and `npm run test:extended` (docs/internals/testing.md). See USAGE. */
-import { existsSync } from "node:fs";
-import { relative, resolve } from "node:path";
+import { existsSync, mkdtempDisposableSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join, relative, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { repository } from "../../test/support/repository.ts";
 import { build, installPrograms, refreshDist } from "../prepare.ts";
@@ -73,6 +74,10 @@ function exit(code: number): never {
   process.exit(code);
 }
 
+// Test files keep here what they build for each other.
+const runFolder = mkdtempDisposableSync(join(tmpdir(), "etcd-ts-run-"));
+process.env["ETCD_TS_RUN_FOLDER"] = runFolder.path;
+process.on("exit", () => runFolder.remove());
 for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => exit(1));
 const args = process.argv.slice(2);
 await (args[0] === "--extended" ? extended(args.slice(1)) : test(args)).catch((error: Error) => {

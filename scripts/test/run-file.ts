@@ -16,7 +16,17 @@ const EXTENDED_TIMEOUT_MS = 6 * 3_600_000;
 const STDERR_CHARACTERS_MAX = 4000;
 /** Variables that the enclosing `npm run` sets. They must not reach the npm commands that tests run. */
 const NPM_RUN = /^npm_(command$|lifecycle_|package_|config_(loglevel|local_prefix)$)/;
-const REPORTER = `--test-reporter=${import.meta.resolve("./reporter.ts")}`;
+const NODE_OPTIONS = [
+  `--import=${import.meta.resolve("./preload.ts")}`,
+  `--test-reporter=${import.meta.resolve("./reporter.ts")}`,
+  // Each backup worker loads one bundle, instead of hundreds of sources ("imports" in package.json).
+  "--conditions=built",
+];
+/**
+ * By default, V8 runs a full collection for every 64 MB of buffers, which is one WAL segment, and whenever a small heap
+ * has doubled. That takes a fifth of the tests' CPU time.
+ */
+const FEWER_COLLECTIONS = ["--external-memory-accounted-in-global-limit", "--initial-old-space-size=512"];
 
 export interface FileOptions {
   /** Further options of Node, such as `--test-name-pattern=lease`. */
@@ -46,7 +56,8 @@ export async function runFile(file: TestFile, options: FileOptions = {}): Promis
   const { nodeOptions = [], variables, onOutput } = options;
   const startMs = performance.now();
   const env = { ...testEnvironment(), ...variables };
-  const child = spawn(process.execPath, [REPORTER, ...nodeOptions, file.path], { cwd: repository, env });
+  const args = [...NODE_OPTIONS, ...(file.needsV8Defaults ? [] : FEWER_COLLECTIONS), ...nodeOptions, file.path];
+  const child = spawn(process.execPath, args, { cwd: repository, env });
   running.add(child);
   if (file.isBackground) setPriority(child.pid!, constants.priority.PRIORITY_LOW);
   let [tap, stderr] = ["", ""];
@@ -94,6 +105,8 @@ function testEnvironment(): NodeJS.ProcessEnv {
   return {
     ...Object.fromEntries(own),
     no_grpc_proxy: "127.0.0.1,localhost",
+    // Go programs such as the API server and kubectl then use more memory, and less CPU.
+    GOGC: "400",
     // Keeps the sources without their types. A simulation then loads in a third of the time.
     NODE_COMPILE_CACHE: join(repository, ".tmp/compile-cache"),
   };

@@ -65,13 +65,9 @@ async function verify(path: string, acknowledged: number): Promise<void> {
 function killedRun(path: string, afterMs: number): Promise<number> {
   return new Promise((resolve, reject) => {
     const script = `process.env.BOLT_WRITER_PATH = ${JSON.stringify(path)}; await import(${JSON.stringify(pathToFileURL(process.argv[1]!).href)});`;
-    const child = spawn(
-      process.execPath,
-      [...process.execArgv.filter((arg) => arg !== "--test"), "--input-type=module", "-e", script],
-      {
-        stdio: ["ignore", "pipe", "inherit"],
-      },
-    );
+    const child = spawn(process.execPath, ["--input-type=module", "-e", script], {
+      stdio: ["ignore", "pipe", "inherit"],
+    });
     let acknowledged = 0;
     let started = false;
     child.stdout.on("data", (bytes: Buffer) => {

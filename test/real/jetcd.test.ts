@@ -10,6 +10,8 @@ import test from "node:test";
 import { promisify } from "node:util";
 import { absent, missing, OUR_ETCD, reference, repository, startMember, temporaryFolder } from "./reference.ts";
 
+/** Only the quick JIT tier, since the runs are too short to gain from more. */
+const QUICK_JIT = "-XX:TieredStopAtLevel=1";
 const SOURCES = join(repository, "test/real/java");
 /** Maven caches its downloads, so one that times out here is shorter the next time. */
 const DOWNLOAD_MS = 300_000;
@@ -19,8 +21,7 @@ const PROGRAM_MS = 180_000;
 async function told(command: readonly string[], name: string, folder: string): Promise<string[]> {
   const member = await startMember({ command, dataDir: join(folder, name) });
   try {
-    // Only the quick JIT tier, since the run is too short to gain from more.
-    const args = ["-XX:TieredStopAtLevel=1", "-cp", join(folder, "jars", "*"), join(SOURCES, "Jetcd.java")];
+    const args = [QUICK_JIT, "-cp", join(folder, "jars", "*"), join(SOURCES, "Jetcd.java")];
     const { stdout } = await promisify(execFile)("java", [...args, String(member.clientPort)], { timeout: PROGRAM_MS });
     return stdout.replace(/\b\d{15,20}\b|(?<=\/)[0-9a-f]{10,16}\b/g, "ID").split("\n");
   } finally {
@@ -36,7 +37,7 @@ test("jetcd gets the same responses from etcd and from etcd-ts", {
   const got = spawnSync(
     "mvn",
     ["-q", "-B", "-f", SOURCES, "dependency:copy-dependencies", `-DoutputDirectory=${join(folder.path, "jars")}`],
-    { encoding: "utf8", timeout: DOWNLOAD_MS },
+    { encoding: "utf8", timeout: DOWNLOAD_MS, env: { MAVEN_OPTS: QUICK_JIT, ...process.env } },
   );
   if (got.status !== 0) {
     t.skip(`the jars of jetcd are not installed: ${got.error?.message ?? got.stdout.split("\n", 1)[0]}`);

@@ -15,7 +15,7 @@ test("-w fields prints RaftTerm once, and a huge quota with all its digits, and 
     const statuses = [${quotas.join()}].map((dbSizeQuota) => StatusResponse.create({ header: {}, dbSizeQuota }));
     (await createPrinter("fields", false)).endpointStatus(statuses.map((status) => ({ endpoint: "e", status })));
   `;
-  const args = [...process.execArgv, "--input-type=module", "--eval", source];
+  const args = ["--input-type=module", "--eval", source];
   const printed = execFileSync(process.execPath, args, { encoding: "utf8" });
   assert.equal(printed.match(/^"RaftTerm"/gm)?.length, quotas.length);
   assert.deepEqual(

@@ -17,7 +17,7 @@ function bytesPrintedBy(format: string, program: string, nodeOptions: readonly s
     const printer = await createPrinter("${format}", false);
     ${program}
   `;
-  const writer = [process.execPath, ...process.execArgv, ...nodeOptions, "--input-type=module", "--eval", source];
+  const writer = [process.execPath, ...nodeOptions, "--input-type=module", "--eval", source];
   const { stdout, stderr } = spawnSync("sh", ["-c", '"$@" | wc -c', "sh", ...writer], { encoding: "utf8" });
   assert.doesNotMatch(stderr, /Error/);
   return Number(stdout);

@@ -8,7 +8,7 @@ const LINES = 100_000;
 
 function writer(program: string): string[] {
   const source = `import { writeError, writeOut } from ${JSON.stringify(MODULE)};\n${program}`;
-  return [process.execPath, ...process.execArgv, "--input-type=module", "--eval", source];
+  return [process.execPath, "--input-type=module", "--eval", source];
 }
 
 /** Runs a shell command in which "$@" stands for a Node process that runs `program`. */

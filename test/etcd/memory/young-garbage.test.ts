@@ -9,10 +9,7 @@ const BYTES_MAX = 300;
 
 test("calls and short streams do not reach V8's old generation", () => {
   const program = fileURLToPath(new URL("../../support/promoted-calls.ts", import.meta.url));
-  const printed = execFileSync(process.execPath, [
-    ...process.execArgv.filter((arg) => !arg.startsWith("--test")),
-    program,
-  ]);
+  const printed = execFileSync(process.execPath, [program]);
   const bytes = JSON.parse(String(printed)) as Record<string, number>;
   assert.deepEqual(Object.keys(bytes), ["get", "getWithSignal", "largeGet", "rangeStream", "renewal", "watch"]);
   for (const [name, each] of Object.entries(bytes)) assert.ok(each < BYTES_MAX, `${each} bytes for each ${name}`);

@@ -126,10 +126,9 @@ class WriterThread {
 function workerSource(): string {
   const sea = process.getBuiltinModule("node:sea");
   if (sea.isSea()) return sea.getAsset(BUNDLE, "utf8");
-  // The sources run file by file rather than bundled, as in the tests.
-  const worker = import.meta.url.replace(/worker-writer(\.[jt]s)$/, "worker$1");
-  if (worker !== import.meta.url) return `import(${JSON.stringify(worker)});`;
   // `createRequire` is not imported, because webpack would remove an imported `createRequire()`.
   const modules = process.getBuiltinModule("node:module").createRequire(fileURLToPath(import.meta.url));
-  return `require(${JSON.stringify(modules.resolve(`../${BUNDLE}`))});`;
+  // The sources find it through package.json. The tests choose the bundle there, which loads much faster.
+  const worker = import.meta.url.endsWith(".ts") ? "#backup-worker" : `../${BUNDLE}`;
+  return `require(${JSON.stringify(modules.resolve(worker))});`;
 }
