@@ -6,7 +6,7 @@ import { type Preparations, schedule } from "./schedule.ts";
 /** The start of each failure is printed again at the end, where a shortened log still has it. */
 const REPEATED_CHARACTERS_MAX = 1000;
 
-/** Prints a line for each file with its failures, then what was skipped and "N passed, N failed". Sets the exit code. */
+/** Prints a line for each file with its failures, then the skips and "N passed, N failed". Sets the exit code. */
 export async function runFiles(
   files: readonly TestFile[],
   options: FileOptions & Preparations = {},

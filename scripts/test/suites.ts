@@ -1,4 +1,4 @@
-/** The suites outside the gate. Each row of the final table is one test file, or one program that runs others' tests. */
+/** The suites outside the gate. Each row of the final table is a test file, or a program that runs others' tests. */
 import { join, resolve } from "node:path";
 import { repository } from "../../test/support/repository.ts";
 import { succeeds } from "../prepare.ts";
