@@ -19,20 +19,12 @@ jobs:
             command: npm run setup && npm run sim -- --hours 24 --seed "${GITHUB_RUN_NUMBER}00000"
           - name: simulator's liveness mode
             command: npm run setup && npm run sim -- --liveness --minutes 60 --keep-going --seed "${GITHUB_RUN_NUMBER}00000"
-          - name: etcd and Kubernetes storage
-            command: npm run test:etcd
-          - name: Kubernetes conformance
-            command: npm run test:conformance
-          - name: CI with its slow variants
-            command: ETCD_TS_NIGHTLY=1 .ci/run
-          - name: undelete under Kubernetes
-            command: npm run setup:real -- kubernetes kubernetes-1.38 && npm run test:file -- test/real/kubernetes/undelete-drill.test.ts
-          - name: applications
-            command: npm run test:applications
-          - name: upgrades
-            command: npm run test:upgrade
-          - name: release and arm64
-            command: npm run release -- --all && npm run test:release
+          - name: drills
+            command: npm run test:extended -- --suite=drills
+          - name: variants, applications, upgrades and the release
+            command: npm run test:extended -- --suite=variants --suite=applications --suite=upgrade --suite=release
+          - name: the suites of etcd and Kubernetes
+            command: npm run test:extended -- --suite=etcd --suite=conformance
     runs-on: ubuntu-24.04
     timeout-minutes: 300
     container:

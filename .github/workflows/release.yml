@@ -24,8 +24,7 @@ jobs:
       - run: npm run release -- "${GITHUB_REF_NAME#v}"
       - name: The tagged commit has the tag's version
         run: git diff --exit-code
-      - run: npm run test:release
-      - run: npm run test:upgrade
+      - run: ETCD_TS_RELEASE=release npm run test:extended -- --suite=release --suite=upgrade
       - uses: actions/upload-artifact@v4
         with:
           name: etcd-ts-${{ github.ref_name }}
