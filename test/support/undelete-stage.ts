@@ -1,5 +1,6 @@
 /** A member on which a test plays Kubernetes, and undeletes. Keys are relative to /registry/. */
 import { beforeEach } from "node:test";
+import type { Plan } from "../../src/apps/inspect/rewind/plan.ts";
 import { ClusterSource } from "../../src/apps/inspect/source/cluster-source.ts";
 import { planUndelete, type UndeleteOptions, type UndeletePlan } from "../../src/apps/inspect/undelete/plan.ts";
 import { decodeStored } from "../../src/apps/kubernetes/stored-value.ts";
@@ -58,8 +59,8 @@ export async function undeleteStage(): Promise<Stage> {
 }
 
 /** The reasons of a plan's refusals, one on each line after its key. */
-export function refusalsOf({ items }: UndeletePlan): string {
+export function refusalsOf({ items }: Plan): string {
   return items
-    .flatMap(({ action, object, reason }) => (action === "refuse" ? `${object.key}: ${reason}` : []))
+    .flatMap(({ action, wanted, reason }) => (action === "refuse" ? `${wanted.object.key}: ${reason}` : []))
     .join("\n");
 }
