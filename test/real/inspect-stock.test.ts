@@ -3,11 +3,11 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 import { keyHistory } from "../../src/apps/inspect/history.ts";
+import { applyImport, planImport } from "../../src/apps/inspect/rewind/import.ts";
 import { ClusterSource } from "../../src/apps/inspect/source/cluster-source.ts";
 import { openSource } from "../../src/apps/inspect/source/open-source.ts";
 import { spaceUsage } from "../../src/apps/inspect/space-usage.ts";
 import { exportKeys } from "../../src/apps/inspect/transfer/export.ts";
-import { applyImport, planImport } from "../../src/apps/inspect/transfer/import.ts";
 import { ImportFile } from "../../src/apps/inspect/transfer/import-file.ts";
 import { withClosing } from "../../src/base/io/closing.ts";
 import { processContext } from "../../src/cli/etcdutl/process-context.ts";
@@ -19,7 +19,7 @@ import { missing, reference, startMember, temporaryFolder } from "./reference.ts
 async function checkLongTransfer(client: EtcdClient): Promise<void> {
   const lines = Array.from({ length: 12_000 }, (_, i) => `{"key":"long/${i}","value":"${i}"}`).sort();
   const file = await ImportFile.read([Buffer.from(lines.join("\n"))]);
-  await withClosing(file, async () => applyImport(client, await planImport(client, file)));
+  await withClosing(file, async () => applyImport(client, await planImport(new ClusterSource(client), file)));
   const { chunks } = await exportKeys(new ClusterSource(client), { prefix: Buffer.from("long/"), format: "json" });
   assert.deepEqual((await collect(chunks)).join("").split("\n").slice(1, -2), lines);
 }

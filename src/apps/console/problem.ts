@@ -3,7 +3,7 @@
 import { reasonOf } from "../../base/errors/failure-reason.ts";
 import { ToolError } from "../../base/errors/tool-error.ts";
 import { type ErrorKind, EtcdError } from "../../client/errors.ts";
-import { ConflictError } from "../inspect/guarded-writes.ts";
+import { ConflictError } from "../inspect/rewind/writer.ts";
 import type { Problem } from "./protocol.ts";
 
 /** Thrown for a request that the console itself rejects, as opposed to the cluster. */

@@ -54,7 +54,7 @@ export interface Params {
   allowLockOut: boolean;
   format: string;
   deletesNew: boolean;
-  /** As `undelete --controllers-restarted`. */
+  /** As `--controllers-restarted`. */
   isRestarted: boolean;
   detachesLeases: boolean;
   raw: boolean;
@@ -121,8 +121,8 @@ export interface Calls {
   export: Call<"prefix" | "format", At, { revision: number; isPartial: boolean }, { text: string }>;
   /** Uploads a file to import. The request body is the file. */
   upload: Call<never, never, { id: string; count: number; prefix: string | undefined }>;
-  importPlan: Call<"id", "from" | "to" | "detachesLeases", Preview>;
-  revertPlan: Call<never, At | "key" | "prefix" | "deletesNew", Preview>;
+  importPlan: Call<"id", "from" | "to" | "detachesLeases" | "isRestarted", Preview>;
+  revertPlan: Call<never, At | "key" | "prefix" | "deletesNew" | "isRestarted", Preview>;
   copyPlan: Call<"to" | "action", "key" | "prefix", Preview>;
   planDiff: Call<"id" | "key", Shown, ValueDiff>;
   applyPlan: Call<"id", never, { written: number }>;
@@ -172,7 +172,7 @@ export interface Capped<Item> {
 }
 
 export interface Session {
-  kind: "cluster" | "snapshot" | "data-dir" | "archive";
+  kind: "cluster" | "snapshot" | "data-dir" | "archive" | "export";
   /** Describes the source: its endpoints, path or URL. */
   label: string;
   warnings: readonly string[];
@@ -511,6 +511,12 @@ export interface Access {
   roles: readonly { name: string; permissions: readonly Record<"access" | "keys" | "from" | "to", string>[] }[];
 }
 
+/** A pause of Kubernetes' controllers that a plan needs. A plan with an impossible one is not written. */
+export interface PauseNote {
+  text: string;
+  isPossible: boolean;
+}
+
 export interface UndeletePreview extends Capped<{ key: string; action: string; reason: string | undefined }> {
   /** The plan's ID, for `applyPlan`. */
   id: string;
@@ -536,8 +542,7 @@ export interface UndeletePreview extends Capped<{ key: string; action: string; r
   restorable: number;
   /** The number of keys that would stay missing or terminating. Such a plan is not written. */
   refused: number;
-  /** True if an object that cannot be read is refused, which a restart of the controller manager may end. */
-  mayNeedRestart: boolean;
+  pauses: readonly PauseNote[];
   existing: number;
   warnings: readonly string[];
 }
@@ -549,6 +554,7 @@ export interface Preview extends Capped<{ key: string; action: PlanAction; reaso
   id: string;
   counts: Record<PlanAction, number>;
   unchanged: number;
+  pauses: readonly PauseNote[];
   warnings: readonly string[];
 }
 

@@ -11,8 +11,8 @@ import type { EtcdClient } from "../../client/etcd-client.ts";
 import { op } from "../../client/kv/operation.ts";
 import { compare } from "../../client/kv/transaction.ts";
 import { decodeValue, hasKubernetesHeader, isKubernetesObject } from "../kubernetes/decode.ts";
-import { ConflictError } from "./guarded-writes.ts";
 import { separatorWarning } from "./prefix-move.ts";
+import { ConflictError } from "./rewind/writer.ts";
 import { coveredParts, type KeySpan, keySpan, prefixSpan } from "./source/key-span.ts";
 import type { Cancellable, Entry, ReadOptions, Source } from "./source/source.ts";
 

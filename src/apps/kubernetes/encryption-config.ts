@@ -13,7 +13,8 @@ const KEYLESS: readonly string[] = ["identity", "kms"];
 
 /** Rejects with ToolError. */
 export async function keyringOf(config: Document | undefined): Promise<Keyring> {
-  if (textAt(config, "kind") !== "EncryptionConfiguration")
+  // The API server still reads the kind's first name, which Talos writes.
+  if (!["EncryptionConfiguration", "EncryptionConfig"].includes(textAt(config, "kind")))
     throw new ToolError("its kind is not EncryptionConfiguration");
   const items: ResourceKeys[] = [];
   for (const [item, at] of itemsOf(config, "resources")) {
@@ -23,7 +24,7 @@ export async function keyringOf(config: Document | undefined): Promise<Keyring> 
     });
     const keys: (EncryptionKey | undefined)[] = [];
     for (const [provider, place] of itemsOf(item, "providers", at)) keys.push(...(await keysOf(provider, place)));
-    items.push({ resources, keys });
+    items.push({ resources, keys, writesWithKms: isJsonObject(valueAt(listAt(item, "providers")[0], "kms")) });
   }
   return new Keyring(items);
 }

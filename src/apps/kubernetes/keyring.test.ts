@@ -5,7 +5,7 @@ import { compressed, jsonValue } from "../../../test/support/kubernetes-values.t
 import { latin1, utf8 } from "../../base/bytes.ts";
 import { type Document, listAt, textAt } from "./document.ts";
 import { keyringOf } from "./encryption-config.ts";
-import { configuredKeys } from "./live-encryption.ts";
+import { configuredFor } from "./live-encryption.ts";
 import { decodeStored, haveSameContents, plainBytes, rewritten, useKeyring } from "./stored-value.ts";
 
 const KEY = "/registry/secrets/shop/db";
@@ -61,7 +61,8 @@ test("a resource has the keys of its name, else of its group's wildcard, else of
   const resources = ["secrets", "cakes.example.com", "configmaps", "deployments", "jobs", "pies.example.com"];
   assert.deepEqual(
     resources.map((resource) =>
-      configuredKeys(resource)
+      configuredFor(resource)
+        .flatMap(({ keys }) => keys)
         .map((each) => each!.keyName)
         .join(""),
     ),

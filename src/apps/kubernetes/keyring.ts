@@ -57,6 +57,7 @@ export interface ResourceKeys {
   readonly resources: readonly string[];
   /** In the file's order: the API server writes with the first. `identity` and KMS plugins are undefined. */
   readonly keys: readonly (EncryptionKey | undefined)[];
+  readonly writesWithKms: boolean;
 }
 
 export interface Opened {
@@ -88,11 +89,16 @@ export class Keyring {
   }
 
   /** Returns the keys with which the API server reads a resource. The core group is the empty string. */
-  keysOf({ plural, group }: Record<"plural" | "group", string>): ResourceKeys["keys"] {
+  keysOf(resource: Record<"plural" | "group", string>): ResourceKeys["keys"] {
+    return this.itemsOf(resource).flatMap(({ keys }) => keys);
+  }
+
+  /** Returns the items of the file that apply to a resource. The API server writes as the first says. */
+  itemsOf({ plural, group }: Record<"plural" | "group", string>): ResourceKeys[] {
     const exact = group === "" ? [plural, `${plural}.`] : [`${plural}.${group}`];
     for (const names of [exact, [`*.${group}`], ["*.*"]]) {
       const items = this.#items.filter(({ resources }) => resources.some((each) => names.includes(each)));
-      if (items.length > 0) return items.flatMap(({ keys }) => keys);
+      if (items.length > 0) return items;
     }
     return [];
   }

@@ -75,6 +75,8 @@ export function fixedObjects(): SampleObject[] {
       sample("Node", { name }, { spec: { podCIDR: `10.244.${i}.0/24` }, status: { capacity } }),
     ),
     sample("ConfigMap", { namespace: "monitoring", name: "panels" }, { data: { "panels.yaml": panels.join("") } }),
+    // Without a holder, an undelete has no controller manager to wait for.
+    sample("Lease", { namespace: "kube-system", name: "kube-controller-manager" }, { spec: { holderIdentity: "" } }),
     ...APPS.flatMap((app, i) => [
       sample("Service", app, {
         spec: { clusterIP: `10.96.0.${10 + i}`, ports: [{ port: 80 }], selector: { app: app.name } },

@@ -28,16 +28,17 @@ export function writeOut(data: string | Uint8Array): void {
 
 /**
  * Call this before printing stored values for keeping. If the shell has just created stdout as a file, usually with
- * mode 0644, the file becomes its owner's alone, as a snapshot is.
+ * mode 0644, the file becomes its owner's alone, as a snapshot is. Returns true if stdout is such a private file.
  */
-export function keepOutputPrivate(): void {
+export function keepOutputPrivate(): boolean {
   const found = fstatSync(1);
-  if (!found.isFile() || found.size > 0) return;
+  if (!found.isFile()) return false;
   try {
-    fchmodSync(1, found.mode & 0o700);
+    if (found.size === 0) fchmodSync(1, found.mode & 0o700);
   } catch {
     // The file is another user's, or its file system has no modes.
   }
+  return (fstatSync(1).mode & 0o077) === 0;
 }
 
 /** Exits the process after a failed write to stdout, as {@link writeOut} does. */

@@ -124,7 +124,7 @@ test("undelete finds a key that a restore discarded, without asking, and tells i
   for (const { outcome, revision, items, warnings } of [discarded, given])
     assert.deepEqual(
       [outcome, revision, items.map(({ action }) => action), warnings],
-      ["found", 3, ["restore"], [warning]],
+      ["found", 3, ["add"], [warning]],
     );
   assert.equal(mistyped.outcome, "nothing");
 });

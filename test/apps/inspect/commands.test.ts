@@ -12,6 +12,7 @@ import { jsonValue, message, ownedBy, protobufValue } from "../../support/kubern
 import { repository } from "../../support/repository.ts";
 import { scratchFolder } from "../../support/scratch-folder.ts";
 import { servedClient } from "../../support/served-client.ts";
+import { LEASE, leaseValue } from "../../support/waiting-clock.ts";
 
 const { etcd, client } = await servedClient();
 const folder = scratchFolder();
@@ -208,6 +209,47 @@ test("revert and import show a diff, and write only with --yes", async () => {
   writeFileSync(file, await etcdctl("get /app/ --prefix -w json"));
   await etcdctl(`import ${file} --from-prefix /app/ --to-prefix /copy/ --yes`);
   assert.equal((await client.get("/copy/mode"))?.value, "good");
+});
+
+test("revert prints the command that undoes it", async () => {
+  const { revision } = (await client.put("/undo/a", "1")).header;
+  await client.delete("/undo/a");
+  await client.put("/undo/b", "2");
+  const keys = async (): Promise<string[]> => (await client.range({ prefix: "/undo/" })).kvs.map(({ key }) => key);
+  const output = await etcdctl(`revert --prefix /undo/ --rev ${revision} --delete-new --yes`);
+  assert.deepEqual(await keys(), ["/undo/a"]);
+  await etcdctl(/^ {2}etcdctl (.*)$/m.exec(output)![1]!.replace(/ --endpoints=\S+/, ""));
+  assert.deepEqual(await keys(), ["/undo/b"]);
+});
+
+test("an export is a source, which says nothing of the keys outside its prefix", async () => {
+  const file = join(folder, "saved.jsonl");
+  for (const key of ["/saved/in/a", "/saved/in/b", "/saved/out"]) await client.put(key, "1");
+  const text = await etcdctl("export /saved/in/");
+  writeFileSync(file, text);
+  await client.delete("/saved/in/a");
+  await client.put("/saved/in/c", "2");
+  assert.match(await etcdctl(`undelete --prefix /saved/ --from ${file} --yes`), /Restored 1 key/);
+  assert.match(
+    await etcdctl(`revert --prefix /saved/ --from ${file} --delete-new --yes`),
+    /^delete +\S+in\/c.*Wrote 1 key/ms,
+  );
+  assert.equal(await etcdctl(`get /saved/in/ --prefix --from ${file}`), await etcdctl("get /saved/in/ --prefix"));
+  writeFileSync(file, `\ufeff${text.replace(/.*\n$/, "").replaceAll("\n", "\r\n")}`);
+  assert.match(await etcdctl(`du --from ${file}`, 1), /the export is truncated/);
+});
+
+test("a plan names its pause, or the step to take if there can be none", async () => {
+  await client.put("/plane/namespaces/kube-system", jsonValue("Namespace/kube-system"));
+  await client.put("/plane/deployments/kube-system/a", jsonValue("Deployment/a"));
+  await client.delete("/plane/deployments/kube-system/a");
+  const line = "undelete -n kube-system --kubernetes-prefix /plane";
+  assert.match(await etcdctl(`${line} --yes`, 1), /without leader election.*\nHint: stop .*--controllers-restarted/);
+  await client.put(`/plane/${LEASE}`, leaseValue("leader"));
+  assert.match(await etcdctl(line), /^Pause: .* paused for 17 s .*deployments/m);
+  await client.put(`/plane/${LEASE}`, leaseValue(""));
+  assert.match(await etcdctl(`${line} --yes`), /Restored 1 key.*pausing the controllers.*may run again/s);
+  await client.delete({ prefix: "/plane/" });
 });
 
 test("a prefix in place of a key gets a hint", async () => {

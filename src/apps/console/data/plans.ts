@@ -3,28 +3,33 @@
  * keeps each plan under an ID, so that the console's page can only apply the plan that it displayed.
  */
 
-import { randomUUID } from "node:crypto";
+import { createHash, randomUUID } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import { concatBytes, equalBytes } from "../../../base/bytes.ts";
+import { stringifyBigJson } from "../../../base/text/big-json.ts";
 import { rawBytes, rawText } from "../../../base/text/raw-text.ts";
 import type { EtcdClient } from "../../../client/etcd-client.ts";
 import { applyCopy, planCopy } from "../../inspect/copy.ts";
-import { applyRevert } from "../../inspect/revert/apply.ts";
-import { planRevert, type RevertPlan } from "../../inspect/revert/plan.ts";
+import { applyPlan } from "../../inspect/rewind/apply.ts";
+import { type Pause, pauseText } from "../../inspect/rewind/controller-lease.ts";
+import { applyImport, planImport } from "../../inspect/rewind/import.ts";
+import type { Plan } from "../../inspect/rewind/plan.ts";
+import { contentsOf } from "../../inspect/rewind/present.ts";
+import { planRevert, type RevertPlan } from "../../inspect/rewind/revert.ts";
+import { documentOf } from "../../inspect/rewind/stored-object.ts";
+import type { PlanItem } from "../../inspect/rewind/wanted.ts";
 import { historyLimit } from "../../inspect/source/history-limit.ts";
 import { ALL_KEYS, keySpan, prefixSpan } from "../../inspect/source/key-span.ts";
 import type { ScanOptions } from "../../inspect/source/scan.ts";
 import type { Entry, Source } from "../../inspect/source/source.ts";
-import { applyImport, type ImportItem, planImport } from "../../inspect/transfer/import.ts";
 import { ImportFile } from "../../inspect/transfer/import-file.ts";
-import { applyUndelete } from "../../inspect/undelete/apply.ts";
 import { planUndelete, type UndeletePlan } from "../../inspect/undelete/plan.ts";
 import { encryptionOf } from "../../kubernetes/encryption.ts";
 import type { Backend } from "../backend.ts";
 import { oneOf } from "../http/params.ts";
 import { Refusal } from "../problem.ts";
-import type { ParamsOf, PlanAction, Preview, ResultOf, UndeletePreview, ValueDiff } from "../protocol.ts";
-import { digestOf, plannerSelection, previewOf } from "./undelete.ts";
+import type { ParamsOf, PauseNote, PlanAction, Preview, ResultOf, UndeletePreview, ValueDiff } from "../protocol.ts";
+import { plannerSelection, previewOf } from "./undelete.ts";
 import { holdsSecret, valueDiff } from "./values.ts";
 
 const KEPT_MAX = 4;
@@ -59,6 +64,7 @@ interface Item {
   readonly after: Entry | undefined;
   readonly action: PlanAction;
   readonly reason?: string | undefined;
+  readonly note?: string | undefined;
   readonly key: Uint8Array;
 }
 
@@ -82,8 +88,9 @@ class PlanItems {
   }
 
   add(item: Item): void {
-    if (this.counts[item.action]++ < LISTED_MAX) this.listed.push(item);
-    const { key, action, after } = item;
+    const { key, action, reason, note, before, after } = item;
+    // A copy, because an item keeps its whole plan in memory.
+    if (this.counts[action]++ < LISTED_MAX) this.listed.push({ key, action, reason, note, before, after });
     if (after === undefined || equalBytes(key, after.key) || (action !== "add" && action !== "change")) return;
     if (holdsSecret(after) && !holdsSecret({ key, value: after.value })) this.unmasked++;
   }
@@ -113,8 +120,7 @@ export class Plans {
         // Plan again before writing, because the checks depend on the live keys.
         const fresh = await this.#backend.backed(params, plan);
         if (digestOf(fresh) !== digest) throw outdated();
-        const { restored } = await applyUndelete(client, fresh);
-        return { written: restored + fresh.volumes.filter(({ value }) => value !== undefined).length };
+        return await applyPlan(client, fresh);
       };
       const isUnknown = shown.outcome === "nothing" && shown.existing === 0 && options.revision === undefined;
       const limit =
@@ -124,30 +130,36 @@ export class Plans {
             ? await source.otherHistories?.()
             : undefined;
       const warnings = [...source.warnings, ...shown.warnings];
-      return { ...previewOf(shown), warnings, limit, id: this.#plans.add({ listed: [], apply }) };
+      return {
+        ...previewOf(shown),
+        warnings,
+        limit,
+        pauses: notesOf(shown.pauses),
+        id: this.#plans.add({ listed: [], apply }),
+      };
     });
   }
 
   async revert(params: ParamsOf<"revertPlan">, options: ScanOptions): Promise<Preview> {
-    const { key, prefix = "", deletesNew } = params;
+    const { key, prefix = "", deletesNew, isRestarted } = params;
     const span = key === undefined ? prefixSpan(prefix) : keySpan(rawBytes(key));
-    const plan = (more: ScanOptions & { unchangedSince?: number }): Promise<RevertPlan> =>
+    const plan = (more: ScanOptions): Promise<RevertPlan> =>
       this.#backend.at(params, (source) =>
-        planRevert({ ...more, source, cluster: this.#backend.cluster(), span, deletesNew }),
+        planRevert({ ...more, source, cluster: this.#backend.cluster(), span, deletesNew, isRestarted }),
       );
-    const { items, revision, clusterRevision, unchanged, warnings } = await plan(options);
-    const shown = new PlanItems(items);
-    return this.#keep(shown, { unchanged, warnings }, async (client) => {
+    const shown = await plan(options);
+    const [{ revision }, digest] = [shown, digestOf(shown)];
+    return this.#keep(new PlanItems(shown.items), shown, async (client) => {
       // Plan again before writing, because the checks on Kubernetes objects depend on other keys, which may have
       // changed.
-      const fresh = await plan({ revision, unchangedSince: clusterRevision });
-      if (!isDeepStrictEqual(new PlanItems(fresh.items).counts, shown.counts)) throw outdated();
-      return await applyRevert(client, fresh);
+      const fresh = await plan({ revision });
+      if (digestOf(fresh) !== digest) throw outdated();
+      return await applyPlan(client, fresh, { isStrict: true });
     });
   }
 
   async import(params: ParamsOf<"importPlan">, options: ScanOptions): Promise<Preview> {
-    const { id, from, to, detachesLeases } = params;
+    const { id, from, to, detachesLeases, isRestarted } = params;
     const chunks = this.#uploads.get(id);
     const leases = detachesLeases ? "detach" : "skip";
     const prefixes = {
@@ -155,22 +167,27 @@ export class Plans {
       toPrefix: to === undefined ? to : rawBytes(to),
     };
     const shown = new PlanItems();
-    const { clusterRevision, counts, warnings } = await withFile(chunks, prefixes, (file) => {
+    const { clusterRevision, counts, pauses, warnings } = await withFile(chunks, prefixes, (file) => {
       const { fromPrefix = file.prefix, toPrefix } = prefixes;
       const keyInFile = (key: Uint8Array): Uint8Array =>
         toPrefix === undefined ? key : concatBytes([fromPrefix!, key.subarray(toPrefix.length)]);
       // An encrypted value opens only under its new key.
-      const visit = (item: ImportItem): void =>
-        shown.add(
-          encryptionOf(item.after.value) ? item : { ...item, after: { ...item.after, key: keyInFile(item.key) } },
-        );
-      return planImport(this.#backend.cluster().client, file, { ...options, leases, visit });
+      const visit = ({ after, ...item }: PlanItem): void =>
+        shown.add({
+          ...item,
+          after: after && (encryptionOf(after.value) ? after : { ...after, key: keyInFile(item.key) }),
+        });
+      return planImport(this.#backend.cluster(), file, { ...options, leases, isRestarted, visit });
     });
-    return this.#keep(shown, { unchanged: counts.unchanged, warnings }, (client) =>
+    return this.#keep(shown, { unchanged: counts.unchanged, pauses, warnings }, (client) =>
       withFile(chunks, prefixes, async (file) => {
-        const fresh = await planImport(client, file, { leases, unchangedSince: clusterRevision });
+        const fresh = await planImport(this.#backend.cluster(), file, {
+          leases,
+          isRestarted,
+          unchangedSince: clusterRevision,
+        });
         if (!isDeepStrictEqual(fresh.counts, counts)) throw outdated();
-        return await applyImport(client, fresh);
+        return await applyImport(client, fresh, { isStrict: true });
       }),
     );
   }
@@ -188,7 +205,7 @@ export class Plans {
     const isRename = oneOf(["copy", "rename"], action) === "rename";
     const names = { from: rawBytes(key ?? prefix), to: rawBytes(to), isPrefix: key === undefined };
     const plan = await planCopy(this.#backend.cluster(), { ...names, isRename }, options);
-    return this.#keep(new PlanItems(plan.items), { unchanged: 0, warnings: plan.warnings }, (client) =>
+    return this.#keep(new PlanItems(plan.items), { unchanged: 0, pauses: [], warnings: plan.warnings }, (client) =>
       applyCopy(client, plan),
     );
   }
@@ -205,23 +222,52 @@ export class Plans {
 
   #keep(
     { counts, listed, unmasked }: PlanItems,
-    summary: Pick<Preview, "unchanged" | "warnings">,
+    summary: Pick<RevertPlan, "unchanged" | "pauses" | "warnings">,
     apply: Apply,
   ): Preview {
     const items = Object.keys(counts)
       .flatMap((wanted) => listed.filter(({ action }) => action === wanted))
-      .map(({ key, action, reason }) => ({ key: rawText(key), action, reason }));
+      .map(({ key, action, note, reason = note }) => ({ key: rawText(key), action, reason }));
     const total = Object.values(counts).reduce((sum, count) => sum + count);
     const warnings = [...summary.warnings];
     if (unmasked > 0) warnings.push(`${unmasked} secret value(s) will no longer be masked under their new names`);
-    return { ...summary, warnings, id: this.#plans.add({ listed, apply }), counts, items, total };
+    const { unchanged, pauses } = summary;
+    return {
+      unchanged,
+      pauses: notesOf(pauses),
+      warnings,
+      id: this.#plans.add({ listed, apply }),
+      counts,
+      items,
+      total,
+    };
   }
 }
 
+function notesOf(pauses: readonly Pause[]): PauseNote[] {
+  return pauses.map((each) => ({ text: pauseText(each), isPossible: each.obstacle === undefined }));
+}
+
 /**
- * The error for a plan whose counts per action differ when it is made again just before writing. Other changes are
- * detected by the keys' revisions, but a key that was deleted in the meantime has no revision to compare.
+ * Returns a text that is equal for two plans only if they write the same versions over the same contents. What
+ * controllers write into an object meanwhile does not count.
  */
+function digestOf({ items }: Plan): string {
+  const hash = createHash("sha256");
+  for (const {
+    action,
+    wanted: { object, goal },
+    before,
+  } of items.filter((each) => each.action !== "skip")) {
+    const live = before && object.isReadable ? documentOf({ entry: before }) : undefined;
+    const overwritten = goal === "exists" ? object.uid : live ? contentsOf(live) : (before?.modRevision ?? 0);
+    const version = goal === "absent" || (goal === "exists" && before) ? 0 : object.entry.modRevision;
+    hash.update(stringifyBigJson([action, object.key, version, overwritten]));
+  }
+  return hash.digest("hex");
+}
+
+/** The error for a plan that differs when it is made again just before writing. */
 function outdated(): Refusal {
   return new Refusal("conflict", "the cluster changed after the plan was made; nothing was written");
 }

@@ -1,9 +1,8 @@
 /** Translates between the page and the undelete planner, which `etcdctl undelete` uses too. */
-import { createHash } from "node:crypto";
 import { rawBytes, rawText } from "../../../base/text/raw-text.ts";
+import { SkippedCounts } from "../../inspect/rewind/skipped.ts";
 import type { Selection as PlannerSelection } from "../../inspect/selection/selection.ts";
-import type { UndeletePlan } from "../../inspect/undelete/plan.ts";
-import { listedItems } from "../../inspect/undelete/skipped.ts";
+import { rowOf, type UndeletePlan } from "../../inspect/undelete/plan.ts";
 import type { Selection, UndeletePreview } from "../protocol.ts";
 import { capped } from "./listings.ts";
 
@@ -21,15 +20,13 @@ function pageSelection(selection: PlannerSelection): Selection {
 }
 
 /** Summarizes a plan. Keys that cannot be restored come first, so that the item limit never hides them. */
-export function previewOf(plan: UndeletePlan): Omit<UndeletePreview, "id" | "limit"> {
+export function previewOf(plan: UndeletePlan): Omit<UndeletePreview, "id" | "limit" | "pauses"> {
   const { outcome, revision, timeMs, existing, warnings } = plan;
-  const { listed, counted } = listedItems(plan.items);
-  const rows = listed.map(({ object, action, note, reason = note }) => ({ key: object.key, action, reason }));
+  const skipped = new SkippedCounts();
+  const rows = plan.items.filter((item) => !skipped.add(item)).map(rowOf);
   const only = (wanted: (typeof rows)[number]["action"]): typeof rows => rows.filter(({ action }) => action === wanted);
   const [refused, restorable] = [only("refuse"), only("restore")];
-  const rebound = plan.volumes
-    .filter(({ value }) => value !== undefined)
-    .map(({ volume, claimKey }) => ({ key: volume.key, action: "rebind", reason: `to ${claimKey}` }));
+  const rebound = only("rebind");
   return {
     ...capped([...refused, ...rebound, ...restorable, ...only("skip")], ITEMS_MAX),
     outcome,
@@ -38,22 +35,10 @@ export function previewOf(plan: UndeletePlan): Omit<UndeletePreview, "id" | "lim
     timeMs,
     readings: plan.readings.map((reading) => ({ ...reading, selection: pageSelection(reading.selection) })),
     leftOut: plan.leftOut.map((each) => ({ ...each, selection: pageSelection(each.selection) })),
-    skipped: counted,
+    skipped: skipped.text,
     restorable: restorable.length + rebound.length,
     refused: refused.length,
-    mayNeedRestart: listed.some(({ action, object }) => action === "refuse" && object.unreadable !== undefined),
     existing,
     warnings,
   };
-}
-
-/** Returns a text that is equal for two plans only if they restore the same versions of the same keys. */
-export function digestOf({ items, volumes }: UndeletePlan): string {
-  const hash = createHash("sha256");
-  // Controllers keep writing a live object, and the undelete edits its newest version.
-  for (const { action, object, exists } of items)
-    if (action !== "skip")
-      hash.update(JSON.stringify([action, object.key, exists ? object.uid : object.entry.modRevision]));
-  for (const { volume, value } of volumes) if (value !== undefined) hash.update(volume.key);
-  return hash.digest("hex");
 }

@@ -14,18 +14,14 @@ import {
   typesNamed,
 } from "../../kubernetes/resource-types.ts";
 import { decodeStored } from "../../kubernetes/stored-value.ts";
-import { kubernetesRoots } from "../kubernetes-roots.ts";
+import { rootsInUse, rootsOfStates, type State, severalClusters } from "../kubernetes-roots.ts";
 import { type KeySpan, keySpan, prefixSpan } from "../source/key-span.ts";
 import { type ScanOptions, scan, undefinedOnError } from "../source/scan.ts";
 import type { EntriesOptions, Entry, Source } from "../source/source.ts";
 import { checkFilter, objectScope, type Scope, spanScope } from "./scope.ts";
 import type { ObjectFilter, Selection } from "./selection.ts";
 
-/** A source at one revision, by default its newest. */
-export interface State {
-  readonly source: Source;
-  readonly revision?: number | undefined;
-}
+export type { State };
 
 export interface ResolveOptions extends Omit<ScanOptions, "revision"> {
   /** The key prefixes of the Kubernetes API servers, each with a trailing slash. Default: detected from the keys. */
@@ -42,10 +38,9 @@ export async function resolveSelection(
   if ("prefix" in selection) return spanScope(prefixSpan(selection.prefix), options.roots);
   const filter = selection.objects;
   checkFilter(filter);
-  const { source } = states[0]!;
   const read = { signal: options.signal, onProgress: options.onProgress };
-  const roots = options.roots ?? (await kubernetesRoots(source, read));
-  const root = await rootWithNamespaces(source, roots, read);
+  const roots = options.roots ?? (await rootsOfStates(states, read));
+  const root = await rootWithNamespaces(states, roots, read);
   const types = await storedTypes(filter, { ...read, states, roots, root });
   const named = (kinds: readonly string[] = []): ResourceType[] => kinds.flatMap((kind) => typesOfKind(kind, types));
   const kinds = filter.kinds?.length && !filter.kinds.includes("*") ? named(filter.kinds) : undefined;
@@ -62,17 +57,18 @@ export async function* scanScope(
   return undefined;
 }
 
-async function rootWithNamespaces(source: Source, roots: readonly string[], { signal }: ScanOptions): Promise<string> {
-  const used: string[] = [];
-  for (const root of roots) {
-    if (await undefinedOnError("PermissionDenied", source.count(prefixSpan(`${root}namespaces/`), { signal })))
-      used.push(root);
+async function rootWithNamespaces(
+  states: readonly State[],
+  roots: readonly string[],
+  { signal }: ScanOptions,
+): Promise<string> {
+  const used = new Set<string>();
+  for (const { source, revision } of roots.length > 1 ? states : []) {
+    const read = (at: number | undefined): Promise<string[]> => rootsInUse(source, roots, { signal, revision: at });
+    for (const root of (await undefinedOnError("Compacted", read(revision))) ?? (await read(undefined))) used.add(root);
   }
-  if (used.length > 1)
-    throw new ToolError(
-      `several Kubernetes clusters are stored here; choose one with --kubernetes-prefix: ${used.join(", ")}`,
-    );
-  return used[0] ?? roots[0]!;
+  if (used.size > 1) throw severalClusters([...used]);
+  return [...used][0] ?? roots[0]!;
 }
 
 interface Search extends Omit<ScanOptions, "revision"> {

@@ -8,7 +8,7 @@ import { type LabelSelector, parseLabelSelector } from "../../kubernetes/label-s
 import { parseObjectKey, rootsOfCluster } from "../../kubernetes/object-key.ts";
 import { qualifiedName, type ResourceType } from "../../kubernetes/resource-types.ts";
 import { decodeStored } from "../../kubernetes/stored-value.ts";
-import { ALL_KEYS, coveredParts, type KeySpan, keySpan, prefixSpan } from "../source/key-span.ts";
+import { ALL_KEYS, coveredParts, gapsBetween, type KeySpan, keySpan, prefixSpan } from "../source/key-span.ts";
 import type { Entry, SourceView } from "../source/source.ts";
 import type { ObjectFilter } from "./selection.ts";
 
@@ -24,6 +24,8 @@ export interface Scope {
   readonly bounds: KeySpan;
   /** The key prefixes of the Kubernetes API servers, if they were given or needed. */
   readonly roots: readonly string[] | undefined;
+  /** True if the user has listed the kinds. */
+  readonly namesKinds?: boolean;
   /** Tests the namespace, kind and name of a key from the spans or the bounds. */
   includes(key: Uint8Array | string): boolean;
   /**
@@ -98,6 +100,7 @@ export function objectScope(filter: ObjectFilter, layout: Layout): Scope {
     spans,
     bounds: spans.length === 0 ? prefixSpan(layout.root) : { from: spans[0]!.from, to: spans.at(-1)!.to },
     roots,
+    namesKinds: kinds !== undefined,
     includes(key) {
       const parsed = parseObjectKey(typeof key === "string" ? key : rawText(key), roots);
       if (parsed === undefined || !ownRoots.includes(parsed.root) || !hasName(parsed.name)) return false;
@@ -108,13 +111,6 @@ export function objectScope(filter: ObjectFilter, layout: Layout): Scope {
     },
     matches: labelTest(filter),
   };
-}
-
-/** Returns the ranges of all keys that the spans do not cover. */
-function gapsBetween(spans: readonly KeySpan[]): KeySpan[] {
-  const taken = coveredParts(ALL_KEYS, spans);
-  const starts = [ALL_KEYS.from, ...taken.flatMap(({ to }) => (to === undefined ? [] : [to]))];
-  return starts.map((from, i) => ({ from, to: taken[i]?.from }));
 }
 
 function spansOf(filter: ObjectFilter, { root, types, kinds, excludedKinds }: Layout): KeySpan[] {

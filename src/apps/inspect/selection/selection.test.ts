@@ -6,8 +6,8 @@ import { utf8, utf8Text } from "../../../base/bytes.ts";
 import { diffKeys } from "../diff.ts";
 import { type HistoryOptions, scopeHistory } from "../history.ts";
 import { kubernetesRoots } from "../kubernetes-roots.ts";
-import { applyRevert } from "../revert/apply.ts";
-import { planRevert } from "../revert/plan.ts";
+import { applyPlan } from "../rewind/apply.ts";
+import { planRevert } from "../rewind/revert.ts";
 import { ClusterSource } from "../source/cluster-source.ts";
 import type { KeySpan } from "../source/key-span.ts";
 import type { EntriesOptions, Entry } from "../source/source.ts";
@@ -217,7 +217,7 @@ test("revert and diff select by the labels of either version, and report those t
   ]);
   const planned = await plan({ labels: "app=web" });
   assert.equal(planned.unchanged, 1);
-  assert.equal((await applyRevert(client, planned, { skipRefused: true })).written, 3);
+  assert.equal((await applyPlan(client, planned, { skipRefused: true })).written, 3);
   assert.deepEqual(await actions({}), ["change changed", "change other", "skip new"]);
 });
 

@@ -50,3 +50,10 @@ export function coveredParts(span: KeySpan, others: readonly KeySpan[]): KeySpan
 function isBefore(key: Uint8Array, end: Uint8Array | undefined): boolean {
   return end === undefined || compareBytes(key, end) < 0;
 }
+
+/** Returns the ranges of all keys that the spans do not cover. */
+export function gapsBetween(spans: readonly KeySpan[]): KeySpan[] {
+  const taken = coveredParts(ALL_KEYS, spans);
+  const starts = [ALL_KEYS.from, ...taken.flatMap(({ to }) => (to === undefined ? [] : [to]))];
+  return starts.map((from, i) => ({ from, to: taken[i]?.from }));
+}

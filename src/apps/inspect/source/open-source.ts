@@ -1,5 +1,6 @@
 /**
- * Opens a snapshot file, a stopped data directory or a backup archive as a source (source.ts), and leaves it unchanged.
+ * Opens a snapshot file, an export, a stopped data directory or a backup archive as a source (source.ts), and leaves it
+ * unchanged.
  */
 
 import { ToolError } from "../../../base/errors/tool-error.ts";
@@ -19,6 +20,7 @@ import { openStoppedMember } from "../../../recovery/recover/stopped-member.ts";
 import type { EntryCheck } from "../../../recovery/survey/damaged-database.ts";
 import type { ArchiveOptions } from "./archive-source.ts";
 import { DatabaseSource } from "./database-source.ts";
+import { ExportSource } from "./export-source.ts";
 import type { Source } from "./source.ts";
 
 export interface OpenOptions extends ArchiveOptions {
@@ -81,6 +83,8 @@ function openSnapshotFile(
   { onProgress }: OpenOptions,
 ): Promise<Source> {
   return withUnpacked(environment, location, async (path) => {
+    const exported = await ExportSource.open(path);
+    if (exported !== undefined) return exported;
     // Open the file even if this fails: that gives the better error for one that is missing, or is no database.
     const isDamaged = await verifySnapshot(environment.fileSystem, path).then(
       () => false,

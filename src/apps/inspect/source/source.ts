@@ -1,6 +1,6 @@
 /**
  * The interface through which the inspection commands and the console read data. A source is a live cluster, a snapshot
- * file, a stopped data directory or a backup archive. A source never modifies its data.
+ * file, a stopped data directory, a backup archive or an export. A source never modifies its data.
  *
  * All sources reject with the client's EtcdError for `Compacted`, `FutureRev`, `PermissionDenied` and `Aborted`, and
  * with ToolError for a file or archive that cannot be used. Calls may run concurrently.
@@ -132,7 +132,7 @@ export interface AccessInfo {
 }
 
 export interface Source {
-  readonly kind: "cluster" | "snapshot" | "data-dir" | "archive";
+  readonly kind: "cluster" | "snapshot" | "data-dir" | "archive" | "export";
   /** Warnings to show the user about this source, such as a damaged WAL. Reading an archive can add some. */
   readonly warnings: readonly string[];
   /**

@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { assert } from "../../../base/assert.ts";
 import { fileError } from "../../../base/io/node/file-error.ts";
 import { withTemporaryDirectory } from "../../../base/io/node/temporary-directory.ts";
-import { txnBatches } from "../guarded-writes.ts";
+import { txnBatches } from "../rewind/writer.ts";
 import type { KeyRecord } from "./records.ts";
 
 const MEMORY_BYTES_MAX = 4 << 20;

@@ -12,6 +12,7 @@ import { ToolError } from "../../../base/errors/tool-error.ts";
 import { base64Bytes } from "../../../base/proto/base64.ts";
 import type { ParsedJson } from "../../../base/text/big-json.ts";
 import { terminalText } from "../../../base/text/terminal-text.ts";
+import type { Entry } from "../source/source.ts";
 import { lineError } from "./file-text.ts";
 import type { RawRecord } from "./record-syntax.ts";
 
@@ -25,6 +26,11 @@ export interface KeyRecord {
   readonly isLeased: boolean;
 }
 
+/** A file has no revisions, and a lease ID means nothing without its cluster, so a leased key gets the ID 1. */
+export function recordEntry({ key, value, isLeased }: KeyRecord): Entry {
+  return { key, value, createRevision: 0, modRevision: 0, version: 1, lease: BigInt(isLeased) };
+}
+
 const KEY_FIELDS: readonly string[] = ["key", "keyBase64", "value", "valueBase64", "lease"];
 const KV_FIELDS: readonly string[] = ["key", "value", "lease", "create_revision", "mod_revision", "version"];
 const SHOWN_LENGTH_MAX = 200;
@@ -36,6 +42,8 @@ export class RecordReader {
   prefix: Uint8Array | undefined;
   /** The highest revision of the source cluster that the file mentions, or 0 if it mentions none. */
   revision = 0;
+  /** True if the export lacks keys of its prefix. */
+  isPartial = false;
   readonly warnings: Set<string> = new Set();
   #lastLine = 0;
   #isEnded = false;
@@ -85,8 +93,8 @@ export class RecordReader {
       );
     this.prefix = bytesField(record, "prefix");
     this.revision = Number(displayText(fields["revision"])) || 0;
-    if (displayText(fields["partial"]) === "true")
-      this.warnings.add("the export has only the keys that its user could read");
+    this.isPartial = displayText(fields["partial"]) === "true";
+    if (this.isPartial) this.warnings.add("the export has only the keys that its user could read");
   }
 
   #end({ line, fields }: RawRecord): void {

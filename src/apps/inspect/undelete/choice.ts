@@ -1,10 +1,11 @@
 /** A choice is a selection and a revision, which together determine what an undelete covers. */
 import { rawBytes } from "../../../base/text/raw-text.ts";
 import { parseObjectKey, rootsOfCluster } from "../../kubernetes/object-key.ts";
+import { NAMESPACES } from "../rewind/resources.ts";
 import type { Selection } from "../selection/selection.ts";
 import type { Deletions } from "./deletions.ts";
 import { type Members, membersOf, type Reach } from "./members.ts";
-import { commonFolder, type Lifetime, NAMESPACES } from "./timeline.ts";
+import { commonFolder, type Lifetime } from "./timeline.ts";
 
 export interface Target {
   readonly selection: Selection;

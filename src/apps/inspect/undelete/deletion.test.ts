@@ -1,14 +1,16 @@
 /** Which keys an undelete covers. Each story is written to a member, and planned from its history. */
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
+import fc from "../../../../test/support/fast-check.ts";
 import { jsonValue, ownedBy, TERMINATING } from "../../../../test/support/kubernetes-values.ts";
 import { servedClient } from "../../../../test/support/served-client.ts";
 import { utf8 } from "../../../base/bytes.ts";
 import { op } from "../../../client/kv/operation.ts";
 import { decodeValue } from "../../kubernetes/decode.ts";
 import { valueAt } from "../../kubernetes/document.ts";
+import { applyPlan } from "../rewind/apply.ts";
 import { ClusterSource } from "../source/cluster-source.ts";
-import { applyUndelete } from "./apply.ts";
+import type { Source } from "../source/source.ts";
 import { manifestsOf } from "./manifests.ts";
 import { planUndelete, type Selection, type UndeletePlan } from "./plan.ts";
 
@@ -82,7 +84,7 @@ async function tell(story: string): Promise<void> {
 function restored({ items }: UndeletePlan): string {
   const shown = items.filter(({ action }) => action !== "skip");
   return shown
-    .map(({ action, object }) => (action === "refuse" ? "!" : "") + nameOf(object.key))
+    .map(({ action, wanted }) => (action === "refuse" ? "!" : "") + nameOf(wanted.object.key))
     .sort()
     .join(" ");
 }
@@ -92,7 +94,7 @@ async function summary(selection: Selection): Promise<string> {
   const planned = await plan(selection);
   if (planned.outcome === "found") return restored(planned);
   if (planned.outcome !== "ambiguous") return planned.outcome;
-  await assert.rejects(applyUndelete(client, planned), /nothing was written/);
+  assert.deepEqual(planned.items, []);
   const plans = await Promise.all(planned.readings.map((each) => plan(each.selection, each.revision)));
   assert.deepEqual(
     planned.readings.map(({ count }) => count),
@@ -103,6 +105,7 @@ async function summary(selection: Selection): Promise<string> {
 
 beforeEach(async () => {
   await client.delete({ prefix: "" });
+  await client.put("/registry/secrets/elsewhere/clear", jsonValue("Secret/clear"));
   await tell("bar other |");
 });
 
@@ -193,12 +196,12 @@ const STORIES: Record<string, [story: string, selection: Selection, expected: st
   "an owner of an encrypted Secret": [
     `${CAKE} hidden -plum -password -data -hidden`,
     key("plum"),
-    "!hidden data password plum",
+    "data hidden password plum",
   ],
   "a definition with an encrypted Secret": [
     `${CAKE} hidden lime ~cakes -plum -lime -hidden -password -data -cakes`,
     key("cakes"),
-    "!hidden cakes data lime password plum",
+    "cakes data hidden lime password plum",
   ],
   "a definition whose encrypted Secret went after other writes": [
     `${CAKE} hidden ~cakes -plum -cakes -password -data 9 -hidden`,
@@ -278,7 +281,7 @@ for (const [name, [story, selection, text, keys]] of Object.entries(LEFT_OUT)) {
     const planned = await plan(selection);
     assert.match(planned.leftOut.map((each) => each.text).join("\n"), text);
     assert.doesNotMatch(planned.warnings.join(), /earlier|outside/);
-    await applyUndelete(client, planned);
+    await applyPlan(client, planned);
     const [{ selection: rest, revision, count }] = planned.leftOut as [UndeletePlan["leftOut"][number]];
     assert.deepEqual([restored(await plan(rest, revision)), count], [keys, keys.split(" ").length]);
   });
@@ -306,7 +309,7 @@ const putDisk = (claimRef: object, policy = "Retain"): Promise<unknown> => {
 test("dependents get the UID of an owner that was created again, and a new claim gets the retained volume", async () => {
   await putDisk({ uid: "PersistentVolumeClaim/data" });
   await tell(`${CAKE_GONE} plum' data'`);
-  await applyUndelete(client, await plan({ objects: SHOP }));
+  await applyPlan(client, await plan({ objects: SHOP }));
   assert.deepEqual(await stored(keyOf("password"), "metadata", "ownerReferences"), [
     { kind: "Cake", name: "plum", uid: "new", controller: true },
   ]);
@@ -328,14 +331,14 @@ test("a claim or Secret whose data cannot come back is refused", async () => {
     jsonValue("PersistentVolumeClaim/data", { uid: "new" }, { spec: { volumeName: "empty" } }),
   );
   await client.put(keyOf("password"), jsonValue("Secret/password", { uid: "new" }, { data: { a: "Yg==" } }));
-  assert.match(await refusals(), /on another volume.*with other data/);
+  for (const reason of [/on another volume/, /with other data/]) assert.match(await refusals(), reason);
 });
 
 test("the write fails if a Secret was created after the plan was made", async () => {
   await tell(CAKE_GONE);
   const planned = await plan({ objects: SHOP });
-  await tell("password'");
-  await assert.rejects(applyUndelete(client, planned), /restored 2 key.*created meanwhile: \S+password/);
+  await client.put(keyOf("password"), jsonValue("Secret/password", { uid: "new" }, { data: { a: "Yg==" } }));
+  await assert.rejects(applyPlan(client, planned), /refused now: \S+password .*2 of 3 keys/);
 });
 
 test("a revision inside a namespace's deletion fails the export, and the write after it was created again", async () => {
@@ -357,4 +360,43 @@ test("an object that was created again with other contents is refused by name, a
 test("a plan that compacted history may add to says so", async () => {
   await tell("shop a ~shop -a -shop | 9 shop' b -b");
   assert.match((await plan({ objects: SHOP })).warnings.join(), /deleted up to revision \d+ are not seen/);
+});
+
+/** The cluster as if it had been compacted at a revision, with a backup that has all before that. */
+function splitAt(compactRevision: number): Source {
+  const changes: Source["changes"] = async (span, options, visit) => {
+    if ((options.revision ?? compactRevision) < compactRevision) return await cluster.changes(span, options, visit);
+    await cluster.changes(span, options, (change) => change.modRevision >= compactRevision && visit(change));
+    return { compactRevision, earlierRevision: compactRevision - 1 };
+  };
+  return Object.assign(new ClusterSource(client), { changes });
+}
+
+test("a plan is the same wherever a compaction fell", async () => {
+  const pool = ["a", "b", "c", "web", "rs2", "pod", "event", "p", "q", "r"];
+  const step = fc.oneof(
+    { arbitrary: fc.constantFrom(...pool).map((name) => `-${name}`), weight: 6 },
+    fc.constantFrom("1", "3", "-a,b", "-p,q", "a", "p", "~web"),
+  );
+  const ending = fc.constantFrom("1", "-shop", "~shop -c", "~shop -a -b -c -shop");
+  const selection = fc.constantFrom<Selection>({ objects: SHOP }, MAPS, APP, ...["shop", "a", "web", "q"].map(key));
+  const outline = ({ outcome, revision, items, readings, leftOut, warnings }: UndeletePlan): unknown => {
+    const keys = items.map(({ action, wanted }) => `${action} ${wanted.object.key}`);
+    return { outcome, revision, keys, readings, leftOut, warnings };
+  };
+  const steps = fc.array(step, { minLength: 3, maxLength: 12 });
+  const cuts = fc.array(fc.nat(), { minLength: 2, maxLength: 2 });
+  const property = fc.asyncProperty(steps, ending, selection, cuts, async (words, end, selected, picks) => {
+    await client.delete({ prefix: "" });
+    await tell(`| shop ${pool.join(" ")}`);
+    const { revision: first } = (await client.range("x")).header;
+    // No object is created with a deletion mark.
+    await tell([...words.filter((word, i) => word !== "~web" || !words.slice(0, i).includes("-web")), end].join(" "));
+    const { revision: last } = (await client.range("x")).header;
+    const whole = outline(await plan(selected));
+    for (const at of picks.map((pick) => first + (pick % (last - first + 1))))
+      assert.deepEqual(outline(await planUndelete({ source: splitAt(at), cluster, selection: selected })), whole);
+  });
+  const folders: [string[], string, Selection, number[]] = [["-a,b", "-web", "3"], "-shop", { objects: SHOP }, [1, 5]];
+  await fc.assert(property, { seed: 20_270_110, numRuns: 20, examples: [folders] });
 });

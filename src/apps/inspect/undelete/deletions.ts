@@ -2,9 +2,11 @@
  * Finds which keys were deleted because of which. A deletion is a key that someone deleted, its root, with all that
  * Kubernetes then removed: the contents of a Namespace, the objects of a definition, and dependents, transitively.
  */
+
+import { isContainer, isIrreplaceable, NAMESPACES } from "../rewind/resources.ts";
+import { containersOf } from "../rewind/stored-object.ts";
 import { areApart, unrelatedWrites } from "./gaps.ts";
-import { containersOf } from "./stored-object.ts";
-import { isContainer, isIrreplaceable, type Lifetime, NAMESPACES, type Timeline } from "./timeline.ts";
+import type { Lifetime, Timeline } from "./timeline.ts";
 
 export interface Deletion {
   readonly root: Lifetime;
@@ -191,7 +193,7 @@ function placeOf({ path }: Lifetime): string {
  * Any kind can be an owner, but these hardly ever are. Suspecting them would refuse a plan whenever a Secret was
  * deleted nearby.
  */
-function mayOwnHidden({ path, isTransient }: Lifetime): boolean {
+export function mayOwnHidden({ path, isTransient }: Lifetime): boolean {
   return path !== undefined && !isTransient && ![NAMESPACES, "persistentvolumes", "secrets"].includes(path.resource);
 }
 

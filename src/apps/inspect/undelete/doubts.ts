@@ -2,6 +2,8 @@
  * Checks a finding (find-deletion.ts) for what it may lack: a listed name, the start of an overlapping deletion, or
  * history that no source has. It does no I/O.
  */
+
+import { isContainer } from "../rewind/resources.ts";
 import type { ListedName } from "../selection/listed-names.ts";
 import { selectionText } from "../selection/selection.ts";
 import type { Discarded } from "../source/source.ts";
@@ -9,7 +11,7 @@ import { type Choice, choiceAt, type Target } from "./choice.ts";
 import type { Deletions } from "./deletions.ts";
 import { type Finding, findDeletion } from "./find-deletion.ts";
 import { missingOf } from "./members.ts";
-import { isContainer, type Lifetime, readableRevision, type Timeline } from "./timeline.ts";
+import { type Lifetime, readableRevision, type Timeline } from "./timeline.ts";
 
 export function choicesOf(finding: Finding): readonly Choice[] {
   return finding.outcome === "found" ? [finding.choice] : finding.outcome === "ambiguous" ? finding.choices : [];

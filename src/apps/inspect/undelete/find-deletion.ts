@@ -2,6 +2,9 @@
  * Finds the deletion that a selection was part of, and the revision before it began. If history allows several
  * readings, it returns them all. It does no I/O.
  */
+
+import { folderOf } from "../rewind/read-keys.ts";
+import { isContainer } from "../rewind/resources.ts";
 import type { Selection } from "../selection/selection.ts";
 import {
   type Choice,
@@ -17,7 +20,7 @@ import type { Deletion, Deletions } from "./deletions.ts";
 import { rootsOf, type Step, seriesOf, stepsOf, unrelatedWrites } from "./gaps.ts";
 import { uncoveredContents } from "./left-out.ts";
 import { missingOf } from "./members.ts";
-import { commonFolder, folderOf, isContainer, type Lifetime, readableRevision, type Timeline } from "./timeline.ts";
+import { commonFolder, type Lifetime, readableRevision, type Timeline } from "./timeline.ts";
 
 export type Finding = {
   /** True if older history could change the finding. */

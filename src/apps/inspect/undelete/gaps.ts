@@ -3,7 +3,10 @@
  * client nor a time, so the evidence is what else was written in between, the order of the keys, and the times that a
  * backup or Kubernetes' leases give. Without clear evidence, a gap is `unclear`, and the user chooses.
  */
-import { commonFolder, folderOf, isContainer, type Lifetime, type Period, type Timeline } from "./timeline.ts";
+import { rankOf } from "../rank.ts";
+import { folderOf } from "../rewind/read-keys.ts";
+import { isContainer } from "../rewind/resources.ts";
+import { commonFolder, type Lifetime, type Period, type Timeline } from "./timeline.ts";
 
 /** The roots of the deletions that began at one revision. */
 export interface Step {
@@ -17,7 +20,7 @@ export interface Step {
 
 /** A loop that starts a program for each key takes well under this for one. */
 const PAUSE_MS = 4000;
-const APART_MS = 10 * 60_000;
+export const APART_MS: number = 10 * 60_000;
 /** So many background writes weigh as much as one write by a user. */
 const BACKGROUND_WRITES = 50;
 /** A loop on a busy cluster: its gaps may differ by this factor, and have this many unrelated writes. */
@@ -61,6 +64,11 @@ export function unrelatedWrites({ deleting, background }: Timeline, { from, to }
 /** True if so much time is known to lie between two revisions that they belong to separate acts. */
 export function areApart(timeline: Timeline, period: Period): boolean {
   return elapsedMs(timeline, period) > APART_MS;
+}
+
+/** True if a deletion at the end of this period cannot be `together` with one before its start. */
+export function isBreak(timeline: Timeline, period: Period): boolean {
+  return elapsedMs(timeline, period) > PAUSE_MS || unrelatedWrites(timeline, period) > SWEEP.distanceMax;
 }
 
 interface Position {
@@ -123,17 +131,6 @@ function elapsedMs({ clock }: Timeline, { from, to }: Period): number {
   const first = rankOf(clock, ({ revision }) => revision >= from);
   const last = rankOf(clock, ({ revision }) => revision > to) - 1;
   return first < last ? clock[last]!.timeMs - clock[first]!.timeMs : 0;
-}
-
-/** Returns the index of the first item that passes a test which all later items pass too. */
-function rankOf<Item>(items: readonly Item[], passes: (item: Item) => boolean): number {
-  let low = 0;
-  for (let high = items.length; low < high;) {
-    const middle = (low + high) >>> 1;
-    if (passes(items[middle]!)) high = middle;
-    else low = middle + 1;
-  }
-  return low;
 }
 
 export function rootsOf(steps: readonly Step[]): Lifetime[] {

@@ -2,11 +2,12 @@
  * Accounts for the keys of a restored Namespace or definition that a choice (choice.ts) does not cover. It does no I/O.
  */
 import { rawBytes } from "../../../base/text/raw-text.ts";
+import { isContainer, NAMESPACES } from "../rewind/resources.ts";
+import { containersOf } from "../rewind/stored-object.ts";
 import type { Selection } from "../selection/selection.ts";
 import type { Choice } from "./choice.ts";
 import type { Deletions } from "./deletions.ts";
-import { containersOf } from "./stored-object.ts";
-import { isContainer, type Lifetime, NAMESPACES, readableRevision } from "./timeline.ts";
+import { type Lifetime, readableRevision } from "./timeline.ts";
 
 /** Keys that stay missing for one reason, and the undelete that gets them afterwards. */
 export interface LeftOut {

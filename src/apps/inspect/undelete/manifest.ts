@@ -1,11 +1,11 @@
 /** Converts one stored object to a manifest that `kubectl apply` accepts, and that Kubernetes does not delete again. */
 import { isJsonObject, stringifyBigJson } from "../../../base/text/big-json.ts";
-import { type Document, listAt, textAt, valueAt, without } from "../../kubernetes/document.ts";
+import { type Document, textAt, valueAt, without } from "../../kubernetes/document.ts";
 import { inServedVersion } from "../../kubernetes/served-version.ts";
 import { decodeStored } from "../../kubernetes/stored-value.ts";
-import { merged, unbound } from "./revival.ts";
-import type { StoredObject } from "./stored-object.ts";
-import { ACCOUNT_UID } from "./uids.ts";
+import { ACCOUNT_UID, merged, unbound } from "../rewind/revival.ts";
+import type { StoredObject } from "../rewind/stored-object.ts";
+import { hasFinished } from "../rewind/warnings.ts";
 
 export interface Manifest {
   readonly document: Document;
@@ -17,9 +17,9 @@ export interface Manifest {
 
 export interface ManifestOptions {
   /** True if a live Service holds this Service's cluster IP or one of its node ports. */
-  readonly hasTakenAllocation: boolean;
+  readonly hasTakenAllocation: boolean | undefined;
   /** Set for a claim whose volume is gone. */
-  readonly isUnbound?: true | undefined;
+  readonly isUnbound?: boolean | undefined;
   /** The old UIDs of the objects that will be created again. */
   readonly newUids: ReadonlySet<string>;
 }
@@ -115,12 +115,6 @@ function adjustedSecret(secret: Document, newUids: ReadonlySet<string>): Adjuste
   if (textAt(secret, "type") !== "kubernetes.io/service-account-token" || uid === "") return [secret];
   if (!newUids.has(uid)) return [without(secret, ACCOUNT_UID)];
   return [stripped(secret, [ACCOUNT_UID, ["data", "token"]]), "gets a new token, as its ServiceAccount gets a new UID"];
-}
-
-export function hasFinished(job: Document | undefined): boolean {
-  return listAt(job, "status", "conditions").some(
-    (condition) => /^(Complete|Failed)$/.test(textAt(condition, "type")) && textAt(condition, "status") === "True",
-  );
 }
 
 /** A manifest has no status, so a Job that had finished would run again. */

@@ -3,11 +3,9 @@ import { test } from "node:test";
 import { message, protobufValue } from "../../../../test/support/kubernetes-values.ts";
 import { utf8 } from "../../../base/bytes.ts";
 import { type Document, textAt, valueAt } from "../../kubernetes/document.ts";
+import { type StoredObject, storedObject } from "../rewind/stored-object.ts";
 import { manifestsOf } from "./manifests.ts";
 import type { UndeletePlan } from "./plan.ts";
-import { type StoredObject, storedObject } from "./stored-object.ts";
-
-const CLAIM = "/registry/persistentvolumeclaims/shop/data";
 
 type Fields = Record<string, unknown> & { readonly metadata?: object };
 
@@ -26,8 +24,8 @@ function object(key: string, type: string, fields: Fields = {}, owner?: string):
 }
 
 function exported(objects: StoredObject[], volumes: StoredObject[] = []) {
-  const items = objects.map((each) => ({ action: "restore", object: each, hasTakenAllocation: false }));
-  const plan = { items, warnings: [], volumes: volumes.map((volume) => ({ volume, claimKey: CLAIM })) };
+  const items = objects.map((each) => ({ action: "add", wanted: { object: each } }));
+  const plan = { items, warnings: [], live: new Map(volumes.map((each) => [each.key, each])) };
   const manifests = manifestsOf(plan as unknown as UndeletePlan);
   const documents = [...manifests.objects];
   const names = documents.map((each: Document) => textAt(each, "metadata", "name"));
@@ -57,7 +55,12 @@ test("a retained volume is exported before its claim, with the old claim's UID c
   const claimRef = { namespace: "shop", name: "data", uid: "data", resourceVersion: "7" };
   const annotations = { "pv.kubernetes.io/bind-completed": "yes" };
   const { documents, names, warnings } = exported(
-    [object("persistentvolumeclaims/shop/data", "v1 PersistentVolumeClaim", { metadata: { annotations } })],
+    [
+      object("persistentvolumeclaims/shop/data", "v1 PersistentVolumeClaim", {
+        metadata: { annotations },
+        spec: { volumeName: "released" },
+      }),
+    ],
     [
       object("persistentvolumes/released", "v1 PersistentVolume", { spec: { claimRef, nfs: { path: "/a" } } }),
       object("persistentvolumes/available", "v1 PersistentVolume", { spec: {} }),

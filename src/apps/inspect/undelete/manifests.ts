@@ -3,12 +3,14 @@
  * objects as the plan. Applied objects get new UIDs, so references to the old UIDs are removed (manifest.ts).
  */
 import type { Document } from "../../kubernetes/document.ts";
+import { DEFINITIONS, isContainer } from "../rewind/resources.ts";
+import type { StoredObject } from "../rewind/stored-object.ts";
+import { claimKeyOf, volumeKeyOf } from "../rewind/volumes.ts";
+import type { PlanItem } from "../rewind/wanted.ts";
+import { ADMISSION_WARNING, ALLOCATION_WARNING } from "../rewind/warnings.ts";
 import { manifestOf, needsServerSideApply, reboundVolume } from "./manifest.ts";
 import type { UndeletePlan } from "./plan.ts";
-import { unmarked } from "./revival.ts";
-import { ADMISSION_WARNING, ALLOCATION_WARNING, BEGUN_REASON, type PlanItem } from "./rules.ts";
-import type { StoredObject } from "./stored-object.ts";
-import { isContainer } from "./timeline.ts";
+import { BEGUN_REASON } from "./wanted.ts";
 
 /** Read `warnings` and `failures` after `objects`, which adds to them. */
 export interface Manifests {
@@ -19,7 +21,6 @@ export interface Manifests {
   readonly failures: readonly { readonly key: string; readonly reason: string }[];
 }
 
-const DEFINITIONS = "customresourcedefinitions.apiextensions.k8s.io";
 const OTHERS = "*";
 /**
  * kubectl applies one object at a time, while controllers run. Data comes before the workloads and operators that would
@@ -50,7 +51,8 @@ const APPLY_ORDER: readonly string[] = [
   "validatingwebhookconfigurations",
 ];
 
-interface Exported extends Pick<PlanItem, "object" | "hasTakenAllocation" | "isUnbound"> {
+interface Exported extends Pick<PlanItem, "hasTakenAllocation" | "isUnbound"> {
+  readonly object: StoredObject;
   /** True for a volume that still exists, and is exported to bind it again. */
   readonly isRebound?: true;
 }
@@ -65,20 +67,24 @@ export function manifestsOf(plan: UndeletePlan): Manifests {
   const exported: Exported[] = [];
   // A live object that merely refers to a deleted one is left to its controller.
   for (const item of plan.items.filter(
-    ({ action, exists, edits }) =>
-      action === "refuse" || (action === "restore" && (!exists || edits?.includes(unmarked))),
+    ({ action, revives }) => action === "refuse" || action === "add" || (action === "change" && revives),
   )) {
+    const { object } = item.wanted;
     const reason = obstacleOf(item);
-    if (reason === undefined) exported.push(item);
-    else failures.push({ key: item.object.key, reason });
+    if (reason === undefined) exported.push({ ...item, object });
+    else failures.push({ key: object.key, reason });
   }
-  const keys = new Set(exported.map(({ object }) => object.key));
-  // A volume whose claim exists, and has the UID in its claimRef, is bound already.
-  for (const { volume, claimKey, value } of plan.volumes)
-    if (keys.has(claimKey) || value !== undefined)
-      exported.push({ object: volume, hasTakenAllocation: false, isRebound: true });
+  // A live volume is exported for a claim that is created again, now or earlier.
+  const volumes = new Set([
+    ...exported.flatMap(({ object }) => {
+      const volume = plan.live.get(volumeKeyOf(object) ?? "");
+      return volume !== undefined && claimKeyOf(volume) === object.key ? volume : [];
+    }),
+    ...plan.items.flatMap(({ claimKey, wanted }) => (claimKey === undefined ? [] : plan.live.get(wanted.object.key)!)),
+  ]);
+  for (const object of volumes) exported.push({ object, isRebound: true });
   warnings.push(...applyWarnings(exported.map(({ object }) => object)));
-  const newUids = new Set(plan.items.map(({ object }) => object.uid));
+  const newUids = new Set(plan.items.map(({ wanted }) => wanted.object.uid));
 
   function* objects(): Generator<Document> {
     let isLarge = false;
@@ -99,8 +105,9 @@ export function manifestsOf(plan: UndeletePlan): Manifests {
   return { objects: objects(), warnings, failures };
 }
 
-function obstacleOf({ object, reason, exists, isLost }: PlanItem): string | undefined {
-  if (exists || isLost) return reason ?? "it is being deleted, which kubectl cannot cancel";
+function obstacleOf({ wanted: { object }, action, reason, before, isLost }: PlanItem): string | undefined {
+  if (before !== undefined || isLost)
+    return (action === "refuse" && reason) || "it is being deleted, which kubectl cannot cancel";
   if (object.isTerminating && isContainer(object)) return BEGUN_REASON;
   return object.isReadable ? undefined : `it is ${object.unreadable ?? "not a known Kubernetes object"}`;
 }

@@ -1,6 +1,8 @@
 /** Decides which keys an undelete from one revision covers: the selected ones, and those that deletions tie to them. */
+
+import { isContainer } from "../rewind/resources.ts";
 import type { Deletions } from "./deletions.ts";
-import { isContainer, type Lifetime } from "./timeline.ts";
+import type { Lifetime } from "./timeline.ts";
 
 export interface Reach {
   readonly revision: number;

@@ -3,18 +3,17 @@
  * against the live cluster. It writes nothing. A source (source.ts) is a live cluster, a snapshot file, a stopped data
  * directory or a backup archive. The command, its export and the console all use this plan.
  */
-import { kubernetesRoots } from "../kubernetes-roots.ts";
+import { rootsOfCluster } from "../../kubernetes/object-key.ts";
+import { formerRoots, kubernetesRoots, rootsInUse, rootsOfStates, severalClusters } from "../kubernetes-roots.ts";
+import { EMPTY_PLAN, type Plan } from "../rewind/plan.ts";
+import type { PlanItem } from "../rewind/wanted.ts";
 import type { Selection as KeySelection } from "../selection/selection.ts";
 import type { ScanOptions } from "../source/scan.ts";
 import type { Source } from "../source/source.ts";
 import type { LeftOut } from "./left-out.ts";
-import { planCancellation, planItems } from "./plan-items.ts";
-import type { PlannedWrites } from "./plan-writes.ts";
 import { type Reading, readingsOf } from "./readings.ts";
-import { warningsFor } from "./rules.ts";
 import { searchHistory } from "./search.ts";
-
-export { PLAN_BYTES_MAX, PLAN_KEYS_MAX } from "./plan-items.ts";
+import { planCancellation, planItems } from "./wanted.ts";
 
 export type Selection = KeySelection | { readonly namespace: string };
 
@@ -32,11 +31,11 @@ export interface UndeleteOptions extends ScanOptions {
   readonly selection: Selection;
   /** The key prefixes of the Kubernetes API servers, each with a trailing slash. Default: detected from the keys. */
   readonly roots?: readonly string[] | undefined;
-  /** True if the user says that Kubernetes' controller manager has restarted since the deletion. */
+  /** True if the user says that Kubernetes' controller manager is stopped, or has restarted since the deletion. */
   readonly isRestarted?: boolean | undefined;
 }
 
-export interface UndeletePlan extends PlannedWrites {
+export interface UndeletePlan extends Plan {
   /**
    * Only `found` has items. `ambiguous` has readings to choose from. `compacted` means that the deletion, if there was
    * one, began before the source's history. `nothing` means that there is no such deletion in a complete history, or no
@@ -58,18 +57,20 @@ export interface UndeletePlan extends PlannedWrites {
   readonly existing: number;
   /** The keys of a restored Namespace or definition that stay missing, and are not among the items. */
   readonly leftOut: readonly LeftOut[];
-  readonly warnings: readonly string[];
 }
 
 export async function planUndelete(request: UndeleteOptions): Promise<UndeletePlan> {
   const { source, signal, onProgress } = request;
   const selection =
     "namespace" in request.selection ? { objects: { namespaces: [request.selection.namespace] } } : request.selection;
-  const roots = request.roots ?? (await kubernetesRoots(source, { signal, onProgress }));
-  const options = { ...request, selection, roots };
+  const isGuessed = request.roots === undefined && "objects" in selection;
+  const roots =
+    request.roots ?? (await (isGuessed ? onlyCluster(request) : kubernetesRoots(source, { signal, onProgress })));
+  const options = { ...request, selection, roots, isGuessed };
   const search = await searchHistory(options);
   const { finding, newestRevision, oldestRevision } = search;
   const plan: UndeletePlan = {
+    ...EMPTY_PLAN,
     outcome: finding.outcome,
     selection,
     revision: request.revision ?? newestRevision,
@@ -77,13 +78,8 @@ export async function planUndelete(request: UndeleteOptions): Promise<UndeletePl
     compactRevision: oldestRevision > 1 ? oldestRevision : 0,
     needsEarlier: finding.needsEarlier && oldestRevision > 1,
     readings: [],
-    items: [],
-    volumes: [],
-    uids: new Map(),
-    race: undefined,
     existing: 0,
     leftOut: [],
-    warnings: [],
   };
   if (finding.outcome === "ambiguous") {
     const times = await source.timesOf?.(finding.choices.map(({ revision }) => revision));
@@ -102,6 +98,34 @@ export async function planUndelete(request: UndeleteOptions): Promise<UndeletePl
     leftOut: search.leftOut,
     revision,
     timeMs: (await source.timesOf?.([revision]))?.get(revision),
-    warnings: [...finding.warnings, ...planned.warnings, ...warningsFor(planned.items)],
+    warnings: [...finding.warnings, ...planned.warnings],
   };
+}
+
+/** Returns the roots of the one control plane that exists or existed. Throws ToolError if there are several. */
+async function onlyCluster({ source, cluster, signal, onProgress }: UndeleteOptions): Promise<readonly string[]> {
+  const read = { signal, onProgress };
+  const sources = [source, ...(cluster === undefined || source.kind === "cluster" ? [] : [cluster])];
+  const roots = await rootsOfStates(
+    sources.map((each) => ({ source: each })),
+    read,
+  );
+  const used = new Set<string>();
+  for (const each of sources) for (const root of await rootsInUse(each, roots, read)) used.add(root);
+  for (const root of await formerRoots(source, [...used].flatMap(rootsOfCluster), read)) used.add(root);
+  if (used.size > 1) throw severalClusters([...used]);
+  return used.size === 0 ? roots : rootsOfCluster([...used][0]!);
+}
+
+export interface Row {
+  readonly key: string;
+  readonly action: "restore" | "rebind" | "skip" | "refuse";
+  readonly reason: string | undefined;
+}
+
+/** Describes an item in the words of an undelete. */
+export function rowOf({ action, wanted, claimKey, revives, note, reason = note }: PlanItem): Row {
+  const { key } = wanted.object;
+  if (claimKey !== undefined && !revives) return { key, action: "rebind", reason: `to ${claimKey}` };
+  return { key, action: action === "skip" || action === "refuse" ? action : "restore", reason };
 }

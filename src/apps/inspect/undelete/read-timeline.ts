@@ -6,15 +6,16 @@ import { rawText } from "../../../base/text/raw-text.ts";
 import { renewTimeMs } from "../../kubernetes/lease-clock.ts";
 import { type ObjectKey, parseObjectKey } from "../../kubernetes/object-key.ts";
 import { plainBytes } from "../../kubernetes/stored-value.ts";
+import { omissionReason } from "../rewind/present.ts";
+import { readKeys } from "../rewind/read-keys.ts";
+import { isContainer, mayHaveKind } from "../rewind/resources.ts";
+import { storedObject } from "../rewind/stored-object.ts";
+import { reclaimsStorage, volumeKeyOf } from "../rewind/volumes.ts";
 import type { Undecided } from "../selection/scope.ts";
 import type { KeySpan } from "../source/key-span.ts";
 import { progressCounter, type ScanOptions, scan } from "../source/scan.ts";
 import type { Entry, Source } from "../source/source.ts";
-import { readKeys } from "./read-keys.ts";
-import { omissionReason } from "./remade.ts";
-import { storedObject } from "./stored-object.ts";
-import { isContainer, type Lifetime, mayHaveKind, type Period, type Timeline } from "./timeline.ts";
-import { reclaimsStorage, volumeKeyOf } from "./volumes.ts";
+import type { Lifetime, Period, Timeline } from "./timeline.ts";
 
 export type CurrentKeys = ReadonlyMap<string, Pick<Entry, "createRevision" | "modRevision">>;
 
@@ -223,7 +224,8 @@ export class TimelineReader {
   #lifetimes(): Lifetime[] {
     const { current } = this.#options;
     const lifetimes: Omit<Lifetime, "isOrphan">[] = [];
-    for (const key of new Set([...this.#sightings.keys(), ...this.#tombstones.keys()])) {
+    // The order in which the keys were seen depends on where the periods end.
+    for (const key of [...new Set([...this.#sightings.keys(), ...this.#tombstones.keys()])].sort()) {
       const tombstones = (this.#tombstones.get(key) ?? []).toSorted((a, b) => a - b);
       const sightings = [...(this.#sightings.get(key) ?? [])].sort(([a], [b]) => a - b);
       // A deletion at the very revision of a compaction is the only trace of its key.

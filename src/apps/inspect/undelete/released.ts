@@ -4,12 +4,11 @@
  */
 import { type Document, listAt, textAt, valueAt } from "../../kubernetes/document.ts";
 import { decodeStored } from "../../kubernetes/stored-value.ts";
+import { type ObjectsOptions, readKeys, readObjects } from "../rewind/read-keys.ts";
+import type { StoredObject } from "../rewind/stored-object.ts";
+import { keysNear } from "../rewind/survivors.ts";
 import type { Source } from "../source/source.ts";
-import { type ObjectsOptions, readKeys, readObjects } from "./read-keys.ts";
 import type { CurrentKeys } from "./read-timeline.ts";
-import { merged } from "./revival.ts";
-import type { StoredObject } from "./stored-object.ts";
-import { keysNear } from "./survivors.ts";
 
 /** Each object with the owner references that it has lost. */
 export type Released = ReadonlyMap<StoredObject, readonly Document[]>;
@@ -42,28 +41,8 @@ export async function findReleased(owners: readonly StoredObject[], options: Rel
   return new Map(
     live.values().flatMap((object) => {
       const { uid, references } = before.get(object.key)!;
-      const lost = lacking(decodeStored(object.entry).object, references);
+      const lost = references.filter((each) => !object.owners.some((owner) => owner.uid === textAt(each, "uid")));
       return object.uid === uid && !object.isTerminating && lost.length > 0 ? [[object, lost] as const] : [];
     }),
-  );
-}
-
-export function withOwners(object: Document, references: readonly Document[]): Document {
-  const added = lacking(object, references);
-  if (added.length === 0) return object;
-  return merged(object, {
-    metadata: { ownerReferences: [...listAt(object, "metadata", "ownerReferences"), ...added] },
-  });
-}
-
-/** Returns the references that the object lacks and can take. It may have only one controller. */
-function lacking(object: Document | undefined, references: readonly Document[]): Document[] {
-  const present = listAt(object, "metadata", "ownerReferences");
-  const isController = (each: Document): boolean => valueAt(each, "controller") === true;
-  return references.filter(
-    (wanted) =>
-      !present.some(
-        (each) => textAt(each, "uid") === textAt(wanted, "uid") || (isController(each) && isController(wanted)),
-      ),
   );
 }

@@ -4,6 +4,9 @@ import { ToolError } from "../../../base/errors/tool-error.ts";
 import { rawText } from "../../../base/text/raw-text.ts";
 import { terminalText } from "../../../base/text/terminal-text.ts";
 import { rootsOfCluster } from "../../kubernetes/object-key.ts";
+import { formerRoots, rootsAmong, severalClusters } from "../kubernetes-roots.ts";
+import { folderOf } from "../rewind/read-keys.ts";
+import { isContainer } from "../rewind/resources.ts";
 import { listedNames } from "../selection/listed-names.ts";
 import { resolveSelection } from "../selection/resolve.ts";
 import type { Scope } from "../selection/scope.ts";
@@ -11,7 +14,7 @@ import { type Selection, selectionText } from "../selection/selection.ts";
 import { ALL_KEYS, coveredParts, type KeySpan, prefixSpan } from "../source/key-span.ts";
 import { type ScanOptions, undefinedOnError } from "../source/scan.ts";
 import type { Source } from "../source/source.ts";
-import { choiceAt, isNamed, type Target, targetAt } from "./choice.ts";
+import { type Choice, choiceAt, isNamed, type Target, targetAt } from "./choice.ts";
 import { Deletions } from "./deletions.ts";
 import {
   choicesOf,
@@ -24,20 +27,24 @@ import {
   withUnseenEnd,
 } from "./doubts.ts";
 import { type Finding, findDeletion } from "./find-deletion.ts";
+import { APART_MS, isBreak } from "./gaps.ts";
 import { type LeftOut, leftOutOf } from "./left-out.ts";
 import { type CurrentKeys, currentKeys, TimelineReader } from "./read-timeline.ts";
-import { isContainer } from "./timeline.ts";
+import type { Lifetime } from "./timeline.ts";
 
 export interface SearchOptions extends ScanOptions {
   readonly source: Source;
   readonly cluster: Source | undefined;
   readonly selection: Selection;
   readonly roots: readonly string[];
+  /** True if the roots are those of the only control plane that is known so far. */
+  readonly isGuessed: boolean;
 }
 
 export interface Search {
   readonly finding: Finding;
   readonly leftOut: readonly LeftOut[];
+  readonly lifetimes: readonly Lifetime[];
   readonly scope: Scope;
   readonly target: Target;
   /** The ranges that were searched. */
@@ -83,15 +90,38 @@ export async function searchHistory(options: SearchOptions): Promise<Search> {
     const leftOut = finding.outcome === "found" ? leftOutOf(deletions, finding.choice) : [];
     const oldestRevision = deletions.timeline.periods.at(-1)!.from;
     const selectedCount = [...current.keys()].filter(target.includes).length;
-    return { finding, leftOut, scope, target, spans, current, selectedCount, newestRevision, oldestRevision };
+    const { lifetimes } = deletions.timeline;
+    return {
+      finding,
+      leftOut,
+      lifetimes,
+      scope,
+      target,
+      spans,
+      current,
+      selectedCount,
+      newestRevision,
+      oldestRevision,
+    };
   };
   // Rejects a future revision. A compacted one is an outcome.
   const isReadable =
     revision === undefined ||
     (await undefinedOnError("Compacted", source.count(spans[0]!, { revision, signal }))) !== undefined;
   for (let end: number | undefined = newestRevision; ;) {
+    // The caller has looked outside the roots in the newest period.
+    const isUnsearched = options.isGuessed && end !== newestRevision;
+    const former = isUnsearched ? await formerRoots(source, roots, { ...read, revision: end }) : [];
     end = await reader.readPeriod(end);
     const deletions = new Deletions(await reader.timeline(revision === undefined));
+    if (options.isGuessed)
+      former.push(
+        ...rootsAmong(
+          deletions.timeline.lifetimes.map(({ key }) => key),
+          roots,
+        ),
+      );
+    if (former.length > 0) throw severalClusters([roots[0]!, ...former]);
     if (revision === undefined) {
       const found = withOverlaps(findDeletion(deletions, target), deletions);
       const listed = withOthers(found, deletions, uncovered(choicesOf(found), target, names));
@@ -103,17 +133,51 @@ export async function searchHistory(options: SearchOptions): Promise<Search> {
           ? withUnseenEnd(listed, discarded)
           : listed;
       rejectEncryptedContainer(finding, deletions);
-      if (!finding.needsEarlier || end === undefined) return result(withDiscards(finding, discarded), deletions);
+      if (end === undefined || !(finding.needsEarlier || (await mayContinue(finding, deletions, source))))
+        return result(withDiscards(finding, discarded), deletions);
     } else if (!isReadable) return result({ outcome: "compacted", needsEarlier: false }, deletions);
     else if (revision < deletions.timeline.periods.at(-1)!.from) end = revision;
     else {
       const choice = choiceAt(deletions, targetAt(deletions, target, revision), revision);
+      const found = { outcome: "found", choice, warnings: [], needsEarlier: false } as const;
+      // What a Namespace or definition had lost before the revision is counted too.
+      if (
+        end !== undefined &&
+        [...choice.members.lifetimes].some(isContainer) &&
+        (await mayContinue(found, deletions, source))
+      )
+        continue;
       const warnings = uncovered([choice], target, names)
         .filter((each) => !existsNow(deletions.timeline, each))
         .map((each) => `no object matches ${selectionText(each.selection)} at revision ${revision}`);
-      return result({ outcome: "found", choice, warnings, needsEarlier: false }, deletions);
+      return result({ ...found, warnings }, deletions);
     }
   }
+}
+
+/**
+ * True if the period before the oldest one may hold a part of the same act. A compaction falls anywhere, so the search
+ * always goes on into the backup, and there until it has all that is not clearly a separate act. Only a single object
+ * that went on its own, and left neighbours, needs none of that.
+ */
+async function mayContinue(finding: Finding, { timeline }: Deletions, source: Source): Promise<boolean> {
+  const choices = choicesOf(finding);
+  const period = { from: timeline.periods.at(-1)!.from, to: Math.min(...choices.map(({ revision }) => revision)) };
+  if (timeline.periods.length > 1 || source.kind !== "cluster") {
+    const times = await source.timesOf?.([period.from, period.to]);
+    return (
+      times?.size === new Set([period.from, period.to]).size &&
+      times.get(period.to)! - times.get(period.from)! <= APART_MS
+    );
+  }
+  const isAlone = ({ target, members, revision }: Choice): boolean => {
+    const lifetimes = [...members.lifetimes];
+    const folders = new Set(lifetimes.filter(target.selects).map(({ key }) => folderOf(key)));
+    for (const [key, { createRevision }] of timeline.current)
+      if (createRevision <= revision) folders.delete(folderOf(key));
+    return isNamed(target.selection) && !lifetimes.some(isContainer) && folders.size === 0;
+  };
+  return !(choices.every(isAlone) && isBreak(timeline, period));
 }
 
 function targetOf(selection: Selection, scope: Scope): Target {

@@ -3,7 +3,8 @@
  * gaps.ts, members.ts and readings.ts interpret it without I/O.
  */
 import type { ObjectKey } from "../../kubernetes/object-key.ts";
-import type { Owner } from "./stored-object.ts";
+import { folderOf } from "../rewind/read-keys.ts";
+import type { Owner } from "../rewind/stored-object.ts";
 
 /** One key from its creation to its deletion. A key that is created again has another lifetime. */
 export interface Lifetime {
@@ -67,33 +68,6 @@ export interface Timeline {
 export function readableRevision({ periods }: Timeline, revision: number): number | undefined {
   const period = periods.find(({ from }) => from <= revision);
   return period && Math.min(revision, period.to);
-}
-
-export const NAMESPACES = "namespaces";
-export const API_SERVICES = "apiservices.apiregistration.k8s.io";
-export const DEFINITIONS = "customresourcedefinitions.apiextensions.k8s.io";
-
-/** True for a Namespace or a CustomResourceDefinition, whose deletion deletes its objects. */
-export function isContainer({ path }: Pick<Lifetime, "path">): boolean {
-  return path?.resource === NAMESPACES || path?.resource === DEFINITIONS;
-}
-
-/** True for Secrets and claims. A controller may create one of the same name, but not with the same contents. */
-export function isIrreplaceable({ path }: Pick<Lifetime, "path">): boolean {
-  return path?.resource === "secrets" || path?.resource === "persistentvolumeclaims";
-}
-
-/**
- * True if the key may be that of an owner's kind. An owner reference has no resource name, so this compares the start
- * of the kind's name, as in NetworkPolicy and networkpolicies.
- */
-export function mayHaveKind({ resource }: ObjectKey, kind: string): boolean {
-  return resource.startsWith(kind.toLowerCase().slice(0, -1));
-}
-
-/** Returns the start of a key up to and including its last slash. */
-export function folderOf(key: string): string {
-  return key.slice(0, key.lastIndexOf("/") + 1);
 }
 
 /** Returns the deepest folder that contains all the keys. */

@@ -2,20 +2,20 @@ import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
 import { compressed, frame, jsonValue, ownedBy, TERMINATING } from "../../../../test/support/kubernetes-values.ts";
 import { servedClient } from "../../../../test/support/served-client.ts";
-import { utf8, utf8Text } from "../../../base/bytes.ts";
+import { utf8 } from "../../../base/bytes.ts";
 import { op } from "../../../client/kv/operation.ts";
 import { textAt } from "../../kubernetes/document.ts";
+import { applyPlan } from "../rewind/apply.ts";
 import { ClusterSource } from "../source/cluster-source.ts";
-import { applyUndelete } from "./apply.ts";
 import { manifestsOf } from "./manifests.ts";
-import { planUndelete, type Selection, type UndeletePlan } from "./plan.ts";
+import { planUndelete, rowOf, type Selection, type UndeletePlan } from "./plan.ts";
 
 const { client } = await servedClient();
 const cluster = new ClusterSource(client);
 const plan = (selection: Selection, revision?: number): Promise<UndeletePlan> =>
   planUndelete({ source: cluster, cluster, selection, revision });
 const actions = ({ items }: UndeletePlan): string[] =>
-  items.map(({ action, object }) => `${action} ${object.key.replace("/registry/", "")}`);
+  items.map(rowOf).map(({ action, key }) => `${action} ${key.replace("/registry/", "")}`);
 const service = (spec: object): string => jsonValue("Service/web", {}, { spec });
 
 type Values = Readonly<Record<string, string | Uint8Array>>;
@@ -70,11 +70,8 @@ test("a namespace is restored to its state before the deletion started, owners f
     "web",
     "web-1",
   ]);
-  assert.deepEqual(await applyUndelete(client, planned), { restored: 4, transactions: 1, appeared: [] });
-  assert.equal(
-    (await client.get("/registry/deployments/shop/web"))?.value,
-    objects["deployments/shop/web"].replace("Deployment/web", planned.uids.get("Deployment/web")!),
-  );
+  assert.deepEqual(await applyPlan(client, planned), { written: 4, transactions: 1 });
+  assert.equal((await client.get("/registry/deployments/shop/web"))?.value, objects["deployments/shop/web"]);
   assert.equal((await plan({ namespace: "shop" })).existing, 4);
 });
 
@@ -135,7 +132,11 @@ const CASES: Record<string, [Values, Values, RegExp?]> = {
     { "services/specs/x/y": service({ healthCheckNodePort: 30080 }) },
     /node port 30080 is taken/,
   ],
-  "a Service beside encrypted ones": [SERVICE, { "services/specs/x/y": "k8s:enc:kms:v2:a:x" }, /cannot be checked/],
+  "a Service beside encrypted ones": [
+    SERVICE,
+    { "services/specs/x/y": "k8s:enc:kms:v2:a:x", "services/specs/x/z": service({}) },
+    /cannot be checked/,
+  ],
   "a second headless Service": [
     { "services/specs/shop/a": service({ clusterIP: "None" }) },
     { "services/specs/x/y": service({ clusterIP: "None" }) },
@@ -180,8 +181,8 @@ for (const [name, [deleted, live, reason]] of Object.entries(CASES)) {
     const key = `/registry/${Object.keys(deleted)[0]}`;
     const planned = await plan({ key: utf8(key) }, revision);
     assert.match(planned.items[0]!.reason ?? "", reason ?? /^$/);
-    if (reason) await assert.rejects(applyUndelete(client, planned), /nothing was written/);
-    await applyUndelete(client, planned, { skipRefused: true });
+    if (reason) await assert.rejects(applyPlan(client, planned), /nothing was written/);
+    await applyPlan(client, planned, { skipRefused: true });
     assert.equal(await client.count(key), reason ? 0 : 1);
   });
 }
@@ -200,7 +201,7 @@ for (const [name, [deleted, live, check]] of Object.entries(UNCHECKED)) {
     const planned = await plan({ key: utf8(`/registry/${Object.keys(deleted)[0]}`) }, revision);
     assert.match(planned.items[0]!.reason!, check);
     assert.match(planned.warnings.at(-1)!, /^some checks could not run for 1 key/);
-    assert.equal((await applyUndelete(client, planned, { wait: async () => {} })).restored, 1);
+    assert.equal((await applyPlan(client, planned)).written, 1);
   });
 }
 
@@ -222,7 +223,7 @@ test("a Job that had finished gets no warning", async () => {
   const revision = await put({ "namespaces/shop": jsonValue("Namespace/shop"), ...job });
   await remove(job);
   const { items, warnings } = await plan({ namespace: "shop" }, revision);
-  assert.deepEqual([items.map(({ action }) => action), warnings.filter((text) => /Job/.test(text))], [["restore"], []]);
+  assert.deepEqual([items.map(({ action }) => action), warnings.filter((text) => /Job/.test(text))], [["add"], []]);
 });
 
 test("leased keys and allocator records are skipped, and volumes, load balancers and Jobs get warnings", async () => {
@@ -251,8 +252,12 @@ test("undeleting a large prefix takes several transactions, and leaves earlier d
   const planned = await plan({ prefix: utf8("app/") });
   assert.match(planned.warnings.join(), /1 key\(s\) were deleted earlier/);
   await client.put("app/7", "newer");
-  const { restored, transactions, appeared } = await applyUndelete(client, planned);
-  assert.deepEqual([restored, transactions, appeared.map(utf8Text)], [198, 2, ["app/7"]]);
+  const notices: string[] = [];
+  const result = await applyPlan(client, planned, { onNotice: (text) => notices.push(text) });
+  assert.deepEqual(
+    [result, notices],
+    [{ written: 198, transactions: 2 }, ["app/7 was created meanwhile, and was left alone"]],
+  );
   assert.equal((await client.get("app/7"))?.value, "newer");
 });
 
@@ -262,6 +267,7 @@ test("undelete detects a custom --etcd-prefix, and needs an explicit revision fo
     { "namespaces/kube-system": "k8s:enc:kms:v2:a:x", "namespaces/shop": "k8s:enc:kms:v2:a:y" },
     "/tenant/",
   );
+  await client.compact(revision);
   await client.delete("/tenant/namespaces/shop");
   await assert.rejects(plan({ namespace: "shop" }), /is encrypted/);
   const request = { source: cluster, cluster, selection: { namespace: "shop" }, revision, isRestarted: true };
@@ -282,7 +288,7 @@ test("restoring a Service warns that its node port is not reserved, but exportin
   assert.doesNotMatch((await planned("headless")).warnings.join(), /node port/);
 });
 
-test("the default prefix is not preferred over another API server's prefix, whether that is separate or nested", async () => {
+test("the default prefix is not preferred over another API server's prefix, separate or nested, while history has that", async () => {
   const landmarks = { "namespaces/kube-system": "a", "namespaces/default": "b" };
   await put({ "configmaps/namespaces/kube-system": "no landmark" });
   assert.equal((await plan({ namespace: "shop" })).existing, 1);
@@ -290,5 +296,8 @@ test("the default prefix is not preferred over another API server's prefix, whet
     await put(landmarks, root);
     await assert.rejects(plan({ namespace: "shop" }), new RegExp(`--kubernetes-prefix: .*${root}`));
     await client.delete({ prefix: root });
+    await assert.rejects(plan({ namespace: "shop" }), /are or were stored here/);
+    await client.compact(await put({ later: "" }));
+    assert.equal((await plan({ namespace: "shop" })).existing, 1);
   }
 });

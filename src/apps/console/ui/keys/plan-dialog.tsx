@@ -16,6 +16,7 @@ import { Diff } from "../components/value-view.tsx";
 import { VirtualList } from "../components/virtual-list.tsx";
 import { counted, numberText } from "../format.ts";
 import { type Load, useRead, useSession, useWrite } from "../state/calls.ts";
+import { canPause, PauseNotices } from "./pause-notices.tsx";
 import { PreviewNotice } from "./preview-notice.tsx";
 
 const DONE = { Revert: "Reverted", Import: "Imported", Copy: "Copied", Rename: "Renamed" };
@@ -49,15 +50,18 @@ export function PlanDialog<Name extends PlanCall>({
   children,
 }: Parent<Props<Name>>): VNode {
   const { allowWrites } = useSession();
-  const load: Load<Preview> = useRead(call, params, { delayMs: DEBOUNCE_MS });
-  const { id = "", counts } = load.data ?? {};
+  const [isRestarted, setRestarted] = useState(false);
+  const load: Load<Preview> = useRead(call, params && isRestarted ? { ...params, isRestarted } : params, {
+    delayMs: DEBOUNCE_MS,
+  });
+  const { id = "", counts, pauses = [] } = load.data ?? {};
   const count = counts ? counts.add + counts.change + counts.delete : 0;
   const apply = useWrite("applyPlan", ({ written }) => {
     onClose();
     toast(`${DONE[verb]} ${counted(written, "key")}`);
     onDone?.();
   });
-  const isReady = allowWrites && count > 0 && counts?.refuse === 0 && !apply.isBusy;
+  const isReady = allowWrites && count > 0 && counts?.refuse === 0 && canPause(pauses) && !apply.isBusy;
   const confirm = (
     <Button kind={counts?.delete ? "danger" : "primary"} disabled={!isReady} onClick={() => apply.run({ id })}>
       {apply.isBusy ? "Writing…" : `${verb} ${counted(count, "key")}`}
@@ -67,6 +71,7 @@ export function PlanDialog<Name extends PlanCall>({
     <Dialog title={verb} isWide isDirty={isDirty} problem={apply.problem} action={confirm} onClose={onClose}>
       {children}
       {!allowWrites && <PreviewNotice purpose="write it" />}
+      <PauseNotices pauses={pauses} isRestarted={isRestarted} onChange={setRestarted} />
       {params && <Loaded load={load}>{(plan) => <Plan {...plan} />}</Loaded>}
     </Dialog>
   );

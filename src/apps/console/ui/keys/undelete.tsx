@@ -10,7 +10,6 @@ import { parseObjectKey } from "../../../kubernetes/object-key.ts";
 import { foldersOf, nameText } from "../../key-names.ts";
 import type { Moment, Selection, UndeletePreview } from "../../protocol.ts";
 import { Button, Choice, Dialog, SearchBox } from "../components/controls.tsx";
-import { Checkbox } from "../components/fields.tsx";
 import { Badge, CapNote, Name, Notice, Table, type Tone } from "../components/layout.tsx";
 import { Empty, Loaded } from "../components/states.tsx";
 import { toast } from "../components/toast.tsx";
@@ -18,6 +17,7 @@ import { counted, exactTimeText } from "../format.ts";
 import { useRead, useSession, useWrite } from "../state/calls.ts";
 import { isPast } from "../state/route.ts";
 import { LimitNotice } from "./deleted-keys.tsx";
+import { canPause, PauseNotices } from "./pause-notices.tsx";
 import { PreviewNotice } from "./preview-notice.tsx";
 
 interface Props {
@@ -62,12 +62,12 @@ function UndeleteDialog({ moment, selection, onClose }: Props & { onClose: () =>
     "undeletePlan",
     text ? { ...moment, ...asked, isRestarted, ...(reading && { revision: reading.revision }) } : undefined,
   );
-  const { id = "", restorable = 0, refused = 0 } = load.data ?? {};
+  const { id = "", restorable = 0, refused = 0, pauses = [] } = load.data ?? {};
   const undelete = useWrite("applyPlan", ({ written }) => {
     onClose();
     toast(`Restored ${counted(written, "key")}`);
   });
-  const isReady = allowWrites && restorable > 0 && refused === 0 && !undelete.isBusy;
+  const isReady = allowWrites && restorable > 0 && refused === 0 && canPause(pauses) && !undelete.isBusy;
   const confirm = (
     <Button kind="primary" disabled={!isReady} onClick={() => undelete.run({ id })}>
       {undelete.isBusy ? "Writing…" : restorable > 0 ? `Restore ${counted(restorable, "key")}` : "Restore"}
@@ -101,13 +101,7 @@ function UndeleteDialog({ moment, selection, onClose }: Props & { onClose: () =>
           You chose {selectionText(reading.selection)} at revision {reading.revision}.
         </Notice>
       )}
-      {(isRestarted || load.data?.mayNeedRestart) && (
-        <Checkbox
-          label="kube-controller-manager has restarted since the deletion (--controllers-restarted)"
-          value={isRestarted}
-          onChange={setRestarted}
-        />
-      )}
+      <PauseNotices pauses={pauses} isRestarted={isRestarted} onChange={setRestarted} />
       {text === "" ? (
         <Empty icon={Undo2} title={`Enter a ${scope}`}>
           You see the plan before anything is written.

@@ -17,6 +17,7 @@ export const SOURCE_NAMES: Readonly<Record<Session["kind"], string>> = {
   cluster: "Live cluster",
   snapshot: "Snapshot",
   "data-dir": "Data directory",
+  export: "Export",
   archive: "Backup archive",
 };
 

@@ -75,7 +75,7 @@ function differenceText(difference: KeyDifference, flags: FlagSet): string {
 
 function differenceJson({ type, key, before, after }: KeyDifference, flags: FlagSet): string {
   const [older, newer] = [before, after].map((entry) =>
-    flags.bool("keys-only") ? entryJson(entry, true) : shownJson(entry, flags),
+    flags.bool("keys-only") ? entryJson(entry, flags, true) : shownJson(entry, flags),
   );
   return jsonLine({ type, key: rawText(key), before: older, after: newer });
 }

@@ -10,6 +10,7 @@ import { terminalText } from "../../../../base/text/terminal-text.ts";
 import type { FlagSet } from "../../../cobra/flag-set.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { readYaml, yamlText } from "../../../config/yaml-document.ts";
+import { keepOutputPrivate } from "../../../print/output.ts";
 import { badArgs } from "../../connection/session.ts";
 
 const FLAG = "encryption-provider-config";
@@ -26,6 +27,8 @@ export async function loadEncryptionKeys(flags: FlagSet): Promise<void> {
   const bytes = await readFile(systemPath(path)).catch((error: unknown) => {
     throw new CommandExit(ExitCode.Error, terminalText(`--${FLAG}: ${readErrorText(path, error)}`));
   });
+  // Before the first warning, which may go to the same file.
+  keepOutputPrivate();
   try {
     useKeyring(await keyringOf(documentOf(bytes)));
   } catch (error) {

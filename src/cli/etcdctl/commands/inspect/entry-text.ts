@@ -6,11 +6,12 @@ import type { Entry } from "../../../../apps/inspect/source/source.ts";
 import { displayedValue, isPlainJson, unifiedDiff, valueText } from "../../../../apps/inspect/value-text.ts";
 import type { DecodedValue } from "../../../../apps/kubernetes/decode.ts";
 import type { Document } from "../../../../apps/kubernetes/document.ts";
-import { decodeStored, haveSameContents } from "../../../../apps/kubernetes/stored-value.ts";
+import { currentKeyring, decodeStored, haveSameContents } from "../../../../apps/kubernetes/stored-value.ts";
 import { equalBytes, utf8Text } from "../../../../base/bytes.ts";
 import { rawText } from "../../../../base/text/raw-text.ts";
 import { terminalText } from "../../../../base/text/terminal-text.ts";
 import type { FlagSet } from "../../../cobra/flag-set.ts";
+import { keepOutputPrivate } from "../../../print/output.ts";
 import { StoredJson } from "./report-text.ts";
 
 type Change = Record<"before" | "after", Entry | undefined>;
@@ -26,14 +27,24 @@ export function heading(entry: Entry, label: string = ""): string {
   return `# ${label}${terminalText(entry.key)} (revision ${entry.modRevision})\n`;
 }
 
+/** True if `get`, `watch` and an export may print what was decrypted: on request, or into a file that is private. */
+export function showsDecrypted(flags: FlagSet): boolean {
+  return flags.bool("show-secrets") || keepOutputPrivate();
+}
+
+/** Returns a value as `get` and `watch` print it. */
+export function disclosed(value: DecodedValue, flags: FlagSet): DecodedValue {
+  return value.decryptedWith === undefined || showsDecrypted(flags) ? value : { ...masked(value), notes: [MASK_NOTE] };
+}
+
 function isMasked(entry: Entry | undefined, flags: FlagSet): boolean {
-  if (entry === undefined || flags.bool("show-secrets") || !isatty(1)) return false;
-  return isSecret(rawText(entry.key), decodeStored(entry));
+  if (entry === undefined || flags.bool("show-secrets")) return false;
+  return currentKeyring().open(entry) !== undefined || (isatty(1) && isSecret(rawText(entry.key), decodeStored(entry)));
 }
 
 /**
  * Formats a change as a unified diff. `resourceVersion` is left out, because it differs in every version. Secrets are
- * masked on a terminal.
+ * masked on a terminal, and what was decrypted everywhere.
  */
 export function changeText(change: Change, flags: FlagSet): string {
   const { before, after } = change;
@@ -67,15 +78,15 @@ export function valueJson(value: DecodedValue): Document {
 /**
  * Converts an entry to JSON with the field names of `get -w json`, but the key and the value are not base64-encoded.
  */
-export function entryJson(entry: Entry | undefined, keysOnly: boolean = false): object | undefined {
+export function entryJson(entry: Entry | undefined, flags: FlagSet, keysOnly: boolean = false): object | undefined {
   if (entry === undefined) return undefined;
-  const value = keysOnly || entry.version === 0 ? undefined : decodeStored(entry, entry);
+  const value = keysOnly || entry.version === 0 ? undefined : disclosed(decodeStored(entry, entry), flags);
   return fieldsJson(entry, value);
 }
 
 /** Like {@link entryJson}, but masks secrets and honours `--raw`, as {@link changeText} does. */
 export function shownJson(entry: Entry | undefined, flags: FlagSet): object | undefined {
-  if (entry === undefined || entry.version === 0) return entryJson(entry);
+  if (entry === undefined || entry.version === 0) return entryJson(entry, flags);
   const value = flags.bool("raw") ? displayedValue(entry, { raw: true }) : decodeStored(entry, entry);
   return fieldsJson(entry, isMasked(entry, flags) ? { ...masked(value), notes: [MASK_NOTE] } : value);
 }

@@ -20,7 +20,7 @@ import { rangeRequest } from "../../arguments/operations.ts";
 import { badArgs } from "../../connection/session.ts";
 import { printRange, runGet } from "../key-value/get.ts";
 import { checkDecodesWithKeys } from "./encryption-keys.ts";
-import { decodedText, entryJson, heading, valueJson } from "./entry-text.ts";
+import { decodedText, disclosed, entryJson, heading, valueJson } from "./entry-text.ts";
 import { checkBackupFlag, checkSourceFlags, outputFormat } from "./inspect-arguments.ts";
 import { Inspection } from "./inspection.ts";
 import { jsonLine } from "./report-text.ts";
@@ -107,7 +107,9 @@ async function printYaml(query: Query): Promise<void> {
   for await (const entry of entriesOf(query)) {
     const head = separator + (flags.bool("print-value-only") ? "" : heading(entry));
     inspection.print(
-      request.keysOnly ? `${terminalText(entry.key)}\n` : head + decodedText(displayedValue(entry, entry), flags),
+      request.keysOnly
+        ? `${terminalText(entry.key)}\n`
+        : head + decodedText(disclosed(displayedValue(entry, entry), flags), flags),
     );
     separator = "---\n";
   }
@@ -117,7 +119,9 @@ async function printJson(query: Query): Promise<void> {
   const { inspection, request, newest } = query;
   let unwritten = `{"header":{"revision":${newest}},"kvs":[`;
   const { count, more } = await visitRange(query, (entry, index) => {
-    inspection.print((index === 0 ? unwritten : ",") + jsonLine(entryJson(entry, request.keysOnly)!).trimEnd());
+    inspection.print(
+      (index === 0 ? unwritten : ",") + jsonLine(entryJson(entry, query.flags, request.keysOnly)!).trimEnd(),
+    );
     unwritten = "";
   });
   inspection.print(`${unwritten}],"more":${more},"count":${count}}\n`);
@@ -134,7 +138,7 @@ async function printAsKubectl(query: Query): Promise<void> {
   const [start, end] = emptyList.split("[]");
   let isFirst = true;
   for await (const entry of entriesOf(query)) {
-    const value = decodeStored(entry, entry);
+    const value = disclosed(decodeStored(entry, entry), query.flags);
     for (const note of value.notes) inspection.warn(`${rawText(entry.key)}: ${note}`);
     const text = isPlainJson(value)
       ? `${escapeControls(rawText(entry.value).replaceAll("\r", "").trimEnd())}\n`

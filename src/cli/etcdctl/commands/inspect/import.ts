@@ -1,6 +1,7 @@
 /** `etcdctl import`: compares a file of keys with the cluster, and writes the differences with --yes. */
 import { createReadStream } from "node:fs";
-import { applyImport, LEASE_POLICIES, planImport } from "../../../../apps/inspect/transfer/import.ts";
+import { requireWritable } from "../../../../apps/inspect/rewind/apply.ts";
+import { applyImport, LEASE_POLICIES, planImport } from "../../../../apps/inspect/rewind/import.ts";
 import { ImportFile } from "../../../../apps/inspect/transfer/import-file.ts";
 import { withClosing } from "../../../../base/io/closing.ts";
 import { readErrorText } from "../../../../base/io/node/file-error.ts";
@@ -10,7 +11,7 @@ import { terminalText } from "../../../../base/text/terminal-text.ts";
 import type { Invocation } from "../../../cobra/command.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { badArgs } from "../../connection/session.ts";
-import { outputFormat, revisionFlag } from "./inspect-arguments.ts";
+import { outputFormat, revisionFlag, rootsFlag } from "./inspect-arguments.ts";
 import { Inspection } from "./inspection.ts";
 import { PlanPrinter } from "./write-plan.ts";
 
@@ -28,16 +29,22 @@ export async function runImport(invocation: Invocation): Promise<void> {
     const { onProgress } = inspection;
     const file = await ImportFile.read(fileChunks(args[0]!), { fromPrefix, toPrefix, onProgress });
     await withClosing(file, async () => {
-      const { client } = await inspection.cluster();
+      const cluster = await inspection.cluster();
       const printer = new PlanPrinter(inspection, flags, format);
-      const plan = await planImport(client, file, {
+      const plan = await planImport(cluster, file, {
+        roots: rootsFlag(flags),
+        isRestarted: flags.bool("controllers-restarted"),
         leases,
         unchangedSince,
         onProgress,
         visit: (item) => printer.item(item),
       });
       printer.summary(plan);
-      await printer.conclude(plan, () => applyImport(client, plan, { onProgress }));
+      requireWritable(
+        { refused: plan.counts.refuse, pauses: plan.pauses },
+        { skipRefused: flags.bool("skip-refused") },
+      );
+      await printer.conclude(plan, (options) => applyImport(cluster.client, plan, { ...options, onProgress }));
     });
   });
 }

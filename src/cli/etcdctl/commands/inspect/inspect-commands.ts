@@ -20,7 +20,7 @@ const count = (name: string, value: number, usage: string): FlagSpec => ({
 
 export const SOURCE_FLAGS: readonly FlagSpec[] = [
   {
-    ...text("from", "Read a snapshot file, a stopped data directory or a backup URL instead of the cluster"),
+    ...text("from", "Read a snapshot file, an export, a stopped data directory or a backup URL instead of the cluster"),
     refusesSecondValue: true,
   },
   { ...text("at", `The moment to read, from the cluster or a backup URL: ${MOMENT_FORMS}`), refusesSecondValue: true },
@@ -40,14 +40,20 @@ const SELECTION_FLAGS: readonly FlagSpec[] = [...OBJECT_FLAGS, KUBERNETES_PREFIX
 const PREFIX = bool("prefix", "Select all keys with this prefix");
 const IMPLIED_PREFIX = bool("prefix", "Accepted as in get; the argument is always a prefix");
 const KEYS_ONLY = bool("keys-only", "List the keys without their values");
+const SHOW_SECRETS = bool("show-secrets", "Do not mask what was decrypted, or secrets on a terminal");
+const WRITE_FLAGS: readonly FlagSpec[] = [
+  bool("yes", "Write the plan to the cluster"),
+  bool("skip-refused", "Go on without the keys that are unsafe to write"),
+  bool("controllers-restarted", "Do not pause kube-controller-manager: you have stopped it, and start it afterwards"),
+];
 const DIFF_FLAGS: readonly FlagSpec[] = [
   ENCRYPTION_CONFIG,
   MANAGED_FIELDS,
-  bool("show-secrets", "Do not mask secrets on a terminal"),
+  SHOW_SECRETS,
   bool("raw", "Show the stored bytes as text or hex, without decoding"),
 ];
 const PLAN_FLAGS: readonly FlagSpec[] = [
-  bool("yes", "Write the plan to the cluster"),
+  ...WRITE_FLAGS,
   int64("unchanged-since", "Write nothing if a key to be overwritten has changed since this revision"),
   KEYS_ONLY,
   ...DIFF_FLAGS,
@@ -155,20 +161,16 @@ const UNDELETE: CommandSpec = {
 or in the source that --from names. If history allows several readings, it shows them and fails.
 
 By default it only shows a plan. --yes writes it to the cluster, and -w yaml exports the objects for kubectl.
-Restored objects get new UIDs. An object that exists is changed only to follow them, or to cancel its deletion.`,
+Objects keep their UIDs, except Pods. If the plan says so, Kubernetes' controllers are paused for the write.`,
   example:
     "etcdctl undelete --namespace shop\netcdctl undelete --kind crd --name cakes.example.com --yes\netcdctl undelete --prefix /config/ --from s3://backups/etcd --yes",
   flags: [
     PREFIX,
     ...SELECTION_FLAGS,
     int64("rev", "Revision to restore from (default: the last before the most recent deletion began)"),
-    bool("yes", "Write the plan to the cluster"),
-    bool("skip-refused", "Go on without the keys that are unsafe to restore"),
+    ...WRITE_FLAGS,
     ENCRYPTION_CONFIG,
-    bool(
-      "controllers-restarted",
-      "Confirm that kube-controller-manager has restarted since the deletion, if its Lease cannot show it",
-    ),
+    SHOW_SECRETS,
     BACKUP_URL,
     ...SOURCE_FLAGS,
   ],
@@ -182,15 +184,16 @@ const REVERT: CommandSpec = {
   short: "Sets keys or Kubernetes objects back to an earlier revision or moment",
   long: `Sets keys or Kubernetes objects back to their values at a revision or moment, or in the source that --from names.
 
-By default it only shows a plan. --yes writes it, and stops at a key that has changed meanwhile.`,
+By default it only shows a plan. --yes writes it, and prints the command that undoes it.
+What describes the present stays, such as Leases, Nodes, Events, a controller's Pods and the objects' status.
+If the plan says so, Kubernetes' controllers are paused for the write.`,
   example:
-    'etcdctl revert /config/app --rev 1200\netcdctl revert --namespace shop --kind deployment --at "10m ago" --yes',
+    'etcdctl revert /config/app --rev 1200\netcdctl revert --namespace shop --kind deployment --at "10m ago" --yes\netcdctl revert -A --at "10m ago" --delete-new --yes',
   flags: [
     PREFIX,
     ...SELECTION_FLAGS,
     int64("rev", "Revision to go back to"),
-    bool("delete-new", "Also delete the keys that did not exist then"),
-    bool("skip-refused", "Go on without the keys that are unsafe to revert"),
+    bool("delete-new", "Also delete the keys and objects that did not exist then"),
     ...PLAN_FLAGS,
     ...SOURCE_FLAGS,
     BACKUP_URL,
@@ -226,6 +229,7 @@ After an interruption, repeat it. A record may have 32 MiB, and an unsorted file
       default: "skip",
       choices: ["skip", "detach"],
     },
+    KUBERNETES_PREFIX,
     ...PLAN_FLAGS,
   ],
   formats: () => ["simple", "json"],
@@ -236,7 +240,7 @@ export const INSPECTION: readonly Extension[] = [
   { commands: [HISTORY, DIFF, DU, TOP, UNDELETE, REVERT, EXPORT, IMPORT] },
   {
     under: "get",
-    flags: [DECODE, ENCRYPTION_CONFIG, MANAGED_FIELDS, ...SOURCE_FLAGS, BACKUP_URL],
+    flags: [DECODE, ENCRYPTION_CONFIG, SHOW_SECRETS, MANAGED_FIELDS, ...SOURCE_FLAGS, BACKUP_URL],
     formats: (flags) => {
       if (flags.bool("decode")) return DECODED_FORMATS;
       return flags.changed("from") || flags.changed("at") ? ["simple", "json", "fields", "protobuf"] : undefined;
@@ -245,7 +249,7 @@ export const INSPECTION: readonly Extension[] = [
   },
   {
     under: "watch",
-    flags: [DECODE, ENCRYPTION_CONFIG, MANAGED_FIELDS],
+    flags: [DECODE, ENCRYPTION_CONFIG, SHOW_SECRETS, MANAGED_FIELDS],
     formats: (flags) => (flags.bool("decode") ? DECODED_FORMATS : undefined),
     run: async (invocation) => (await import("./watch-decoded.ts")).runDecodedWatch(invocation),
   },

@@ -90,6 +90,10 @@ export class Inspection {
 
   readonly onProgress = (keys: number): void => this.#progress.show(`read ${keys} keys`);
 
+  showProgress(text: string): void {
+    this.#progress.show(text);
+  }
+
   endProgress(): void {
     this.#progress.end();
   }
@@ -102,6 +106,12 @@ export class Inspection {
   warn(text: string): void {
     this.#progress.end();
     writeError(`Warning: ${terminalText(text)}\n`);
+  }
+
+  /** Says on stderr how a long command is getting on. */
+  notice(text: string): void {
+    this.#progress.end();
+    writeError(`Note: ${terminalText(text)}\n`);
   }
 
   warnIfPartial({ isPartial }: { readonly isPartial: boolean }): void {

@@ -1,15 +1,14 @@
 /** `etcdctl undelete`: undoes the deletion that the selected keys or Kubernetes objects were part of. */
 
+import { applyPlan, requireWritable } from "../../../../apps/inspect/rewind/apply.ts";
+import { SkippedCounts } from "../../../../apps/inspect/rewind/skipped.ts";
 import { type Selection, selectionText } from "../../../../apps/inspect/selection/selection.ts";
 import { ALL_KEYS } from "../../../../apps/inspect/source/key-span.ts";
 import type { Source } from "../../../../apps/inspect/source/source.ts";
-import { applyUndelete } from "../../../../apps/inspect/undelete/apply.ts";
 import type { LeftOut } from "../../../../apps/inspect/undelete/left-out.ts";
 import { manifestsOf } from "../../../../apps/inspect/undelete/manifests.ts";
-import { planUndelete, type UndeletePlan } from "../../../../apps/inspect/undelete/plan.ts";
+import { planUndelete, type Row, rowOf, type UndeletePlan } from "../../../../apps/inspect/undelete/plan.ts";
 import { type Reading, readingText } from "../../../../apps/inspect/undelete/readings.ts";
-import type { Verdict } from "../../../../apps/inspect/undelete/rules.ts";
-import { listedItems } from "../../../../apps/inspect/undelete/skipped.ts";
 import { parseObjectKey } from "../../../../apps/kubernetes/object-key.ts";
 import { toYaml } from "../../../../apps/kubernetes/render.ts";
 import { changing } from "../../../../base/text/printed-command.ts";
@@ -23,10 +22,12 @@ import type { FlagSet } from "../../../cobra/flag-set.ts";
 import { CommandExit, ExitCode } from "../../../cobra/program.ts";
 import { keepOutputPrivate, writeError } from "../../../print/output.ts";
 import { badArgs } from "../../connection/session.ts";
+import { showsDecrypted } from "./entry-text.ts";
 import { outputFormat, revisionFlag, rootsFlag, selectionOf } from "./inspect-arguments.ts";
 import { Inspection } from "./inspection.ts";
 import { ADD_PREFIX_HINT, isKeyPrefix } from "./prefix-hint.ts";
 import { jsonLine, originText } from "./report-text.ts";
+import { applyOptions, pauseLines } from "./write-plan.ts";
 
 const OLDER_STATE_HINT = "choose an older state with --rev or --at.";
 /** The flags that a reading may widen. Labels and exclusions stay as the user gave them. */
@@ -41,7 +42,7 @@ export async function runUndelete(invocation: Invocation): Promise<void> {
   await Inspection.run(invocation, async (inspection) => {
     const plan = withLeftOutWarnings(await makePlan(inspection, flags, selection), invocation, format);
     if (plan.outcome === "ambiguous") throw showReadings(inspection, invocation, plan, format);
-    if (format === "yaml") return printManifests(inspection, plan);
+    if (format === "yaml") return printManifests(inspection, flags, plan);
     inspection.print(format === "json" ? planJson(plan) : widening(selection, plan) + planText(plan));
     for (const warning of plan.warnings) inspection.warn(warning);
     if (countOf(plan, "refuse") > 0 && !flags.bool("skip-refused")) {
@@ -53,13 +54,14 @@ export async function runUndelete(invocation: Invocation): Promise<void> {
         hint,
       );
     }
-    if (plan.items.length > 0 && plan.items.every(({ object }) => object.entry.lease !== 0n))
+    if (plan.items.length > 0 && plan.items.every(({ wanted }) => wanted.object.entry.lease !== 0n))
       throw new CommandExit(
         ExitCode.Error,
         "keys that had a lease are not restored",
         "`etcdctl history KEY` shows their values.",
       );
-    if (flags.bool("yes")) await write(inspection, plan, format);
+    requireWritable({ ...plan, refused: 0 }, {});
+    if (flags.bool("yes")) await write(inspection, invocation, plan, format);
     else if (format === "simple") inspection.print(nextStep(plan));
   });
 }
@@ -129,10 +131,17 @@ function showReadings(inspection: Inspection, invocation: Invocation, plan: Unde
   return new CommandExit(ExitCode.Error, `${reason}; nothing was written`, hint);
 }
 
-async function write(inspection: Inspection, plan: UndeletePlan, format: string): Promise<void> {
+async function write(
+  inspection: Inspection,
+  invocation: Invocation,
+  plan: UndeletePlan,
+  format: string,
+): Promise<void> {
   const { client } = await inspection.cluster();
-  const { restored, transactions, appeared } = await applyUndelete(client, plan, { skipRefused: true });
-  for (const key of appeared) inspection.warn(`${rawText(key)} was created meanwhile, and was left alone`);
+  // Once a part of it is undone, history no longer shows the deletion as one.
+  if (plan.pauses.length > 0)
+    inspection.notice(`if this is interrupted, run: ${commandFor(invocation, plan, { format, keeps: () => true })}`);
+  const { written: restored, transactions } = await applyPlan(client, plan, applyOptions(inspection, invocation.flags));
   inspection.print(
     format === "json"
       ? jsonLine({ restored, transactions })
@@ -150,7 +159,16 @@ async function connectionFailure(cluster: Source): Promise<string | undefined> {
   }
 }
 
-function printManifests(inspection: Inspection, plan: UndeletePlan): void {
+function printManifests(inspection: Inspection, flags: FlagSet, plan: UndeletePlan): void {
+  const hasDecrypted = plan.items.some(
+    ({ action, wanted: { object } }) => action !== "skip" && object.encryption && object.isReadable,
+  );
+  if (hasDecrypted && !showsDecrypted(flags))
+    throw new CommandExit(
+      ExitCode.Error,
+      "the export has decrypted objects",
+      "redirect it to a new file, or add --show-secrets.",
+    );
   const { objects, failures, warnings } = manifestsOf(plan);
   keepOutputPrivate();
   inspection.print(`# ${originText(plan)}\n`);
@@ -162,25 +180,19 @@ function printManifests(inspection: Inspection, plan: UndeletePlan): void {
   throw new CommandExit(ExitCode.Error, `the export lacks ${failures.length} key(s)`, hint);
 }
 
-function countOf({ items }: UndeletePlan, wanted: Verdict["action"]): number {
-  return items.filter(({ action }) => action === wanted).length;
+function countOf({ items }: UndeletePlan, wanted: Row["action"]): number {
+  return items.filter((item) => rowOf(item).action === wanted).length;
 }
 
 function planText(plan: UndeletePlan): string {
-  const { listed, counted } = listedItems(plan.items);
-  const lines = listed.map(
-    ({ action, object, note, reason = note }) =>
-      `  ${action.padEnd(7)}  ${terminalText(reason ? `${object.key}: ${reason}` : object.key)}\n`,
-  );
-  if (counted !== undefined) lines.push(`  skip     ${counted}\n`);
-  for (const { volume, claimKey } of rebound(plan))
-    lines.push(`  rebind   ${terminalText(`${volume.key}: to ${claimKey}`)}\n`);
+  const skipped = new SkippedCounts();
+  const lines = plan.items
+    .filter((item) => !skipped.add(item))
+    .map(rowOf)
+    .map(({ action, key, reason }) => `  ${action.padEnd(7)}  ${terminalText(reason ? `${key}: ${reason}` : key)}\n`);
+  if (skipped.text !== undefined) lines.push(`  skip     ${skipped.text}\n`);
   const counts = `${countOf(plan, "restore")} to restore, ${countOf(plan, "skip")} skipped, ${countOf(plan, "refuse")} refused`;
-  return `${originText(plan)}:\n${lines.join("")}${counts}, ${plan.existing} already there.\n`;
-}
-
-function rebound({ volumes }: UndeletePlan): UndeletePlan["volumes"] {
-  return volumes.filter(({ value }) => value !== undefined);
+  return `${originText(plan)}:\n${lines.join("")}${counts}, ${plan.existing} already there.\n${pauseLines(plan.pauses)}`;
 }
 
 function widening(asked: Selection, { selection }: UndeletePlan): string {
@@ -189,16 +201,16 @@ function widening(asked: Selection, { selection }: UndeletePlan): string {
 }
 
 function planJson(plan: UndeletePlan): string {
-  const { outcome, revision, timeMs, existing, warnings } = plan;
-  const items = plan.items.map(({ action, object, note, reason = note }) => ({ key: object.key, action, reason }));
-  const volumes = rebound(plan).map(({ volume, claimKey }) => ({ key: volume.key, claimKey }));
-  return jsonLine({ outcome, revision, timeMs, items, volumes, existing, warnings });
+  const { outcome, revision, timeMs, existing, pauses, warnings } = plan;
+  const items = plan.items.map(rowOf).filter(({ action }) => action !== "rebind");
+  const volumes = plan.items.flatMap(({ wanted, claimKey }) => (claimKey ? { key: wanted.object.key, claimKey } : []));
+  return jsonLine({ outcome, revision, timeMs, items, volumes, existing, pauses, warnings });
 }
 
 function nextStep(plan: UndeletePlan): string {
-  if (countOf(plan, "restore") + rebound(plan).length === 0)
+  if (countOf(plan, "restore") + countOf(plan, "rebind") === 0)
     return `Nothing to restore. If keys are missing, ${OLDER_STATE_HINT}\n`;
-  const hasObjects = plan.items.some(({ object }) => object.isReadable);
+  const hasObjects = plan.items.some(({ wanted }) => wanted.object.isReadable);
   return `Nothing was written. Add --yes to restore them${hasObjects ? ", or -w yaml to export them for kubectl" : ""}.\n`;
 }
 

@@ -6,7 +6,7 @@ import type { FlagSet } from "../../../cobra/flag-set.ts";
 import { writeOut } from "../../../print/output.ts";
 import { runWatch } from "../key-value/watch.ts";
 import { checkDecodesWithKeys, loadEncryptionKeys } from "./encryption-keys.ts";
-import { decodedText, entryJson, heading } from "./entry-text.ts";
+import { decodedText, disclosed, entryJson, heading } from "./entry-text.ts";
 import { outputFormat } from "./inspect-arguments.ts";
 import { jsonLine } from "./report-text.ts";
 
@@ -18,7 +18,7 @@ export async function runDecodedWatch(invocation: Invocation): Promise<void> {
   const isJson = outputFormat(invocation) === "json";
   return runWatch(invocation, {
     watch({ events }) {
-      for (const event of events) writeOut(isJson ? eventJson(event) : eventYaml(event, flags));
+      for (const event of events) writeOut(isJson ? eventJson(event, flags) : eventYaml(event, flags));
     },
   });
 }
@@ -27,14 +27,14 @@ function typeOf({ type }: Event): string {
   return type === EventType.DELETE ? "DELETE" : "PUT";
 }
 
-function eventJson(event: Event): string {
-  return jsonLine({ type: typeOf(event), kv: entryJson(event.kv), prev_kv: entryJson(event.prevKv) });
+function eventJson(event: Event, flags: FlagSet): string {
+  return jsonLine({ type: typeOf(event), kv: entryJson(event.kv, flags), prev_kv: entryJson(event.prevKv, flags) });
 }
 
 function eventYaml(event: Event, flags: FlagSet): string {
   const document = (label: string, kv: KeyValue | undefined): string =>
     kv === undefined
       ? ""
-      : `---\n${heading(kv, `${label} `)}${kv.version === 0 ? "" : decodedText(displayedValue(kv, kv), flags)}`;
+      : `---\n${heading(kv, `${label} `)}${kv.version === 0 ? "" : decodedText(disclosed(displayedValue(kv, kv), flags), flags)}`;
   return document("PREVIOUS", event.prevKv) + document(typeOf(event), event.kv);
 }

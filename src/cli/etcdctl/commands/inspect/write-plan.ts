@@ -1,7 +1,9 @@
-/** Prints the plans and results of `revert` and `import`. A plan lists the writes that the command would make. */
-
-import type { WriteResult } from "../../../../apps/inspect/guarded-writes.ts";
-import type { RevertItem } from "../../../../apps/inspect/revert/rules.ts";
+/** Prints the plans and results of `revert` and `import`, and gives these and `undelete` their options for writing. */
+import type { ApplyOptions } from "../../../../apps/inspect/rewind/apply.ts";
+import { type Pause, pauseText } from "../../../../apps/inspect/rewind/controller-lease.ts";
+import { SkippedCounts } from "../../../../apps/inspect/rewind/skipped.ts";
+import type { PlanItem } from "../../../../apps/inspect/rewind/wanted.ts";
+import type { WriteResult } from "../../../../apps/inspect/rewind/writer.ts";
 import { rawText } from "../../../../base/text/raw-text.ts";
 import { terminalText } from "../../../../base/text/terminal-text.ts";
 import type { FlagSet } from "../../../cobra/flag-set.ts";
@@ -23,13 +25,31 @@ export interface PlanSummary {
   readonly revision?: number;
   readonly clusterRevision: number;
   readonly counts: Partial<Record<keyof typeof COUNT_LABELS, number>>;
+  readonly pauses: readonly Pause[];
   readonly warnings: readonly string[];
+  /** The command that undoes the writes. */
+  readonly undo?: string | undefined;
+}
+
+export function applyOptions(inspection: Inspection, flags: FlagSet): ApplyOptions {
+  return {
+    skipRefused: flags.bool("skip-refused"),
+    isStrict: flags.lookup("unchanged-since")?.changed,
+    onNotice: (text) => inspection.notice(text),
+    onWait: (text) => inspection.showProgress(text),
+  };
+}
+
+/** The lines of a plan that name its pauses. An impossible one is an error instead. */
+export function pauseLines(pauses: readonly Pause[]): string {
+  return pauses.map((each) => (each.obstacle === undefined ? `Pause: ${pauseText(each)}.\n` : "")).join("");
 }
 
 export class PlanPrinter {
   readonly #inspection: Inspection;
   readonly #flags: FlagSet;
   readonly #isJson: boolean;
+  readonly #skipped = new SkippedCounts();
 
   constructor(inspection: Inspection, flags: FlagSet, format: string) {
     this.#inspection = inspection;
@@ -37,34 +57,42 @@ export class PlanPrinter {
     this.#isJson = format === "json";
   }
 
-  item(item: RevertItem): void {
-    const { action, reason, key } = item;
+  item(item: PlanItem): void {
+    const { action, note, reason = note, key } = item;
     const showsValues = action !== "skip" && action !== "refuse" && !this.#flags.bool("keys-only");
     if (this.#isJson) {
       const [before, after] = showsValues
         ? [item.before, item.after].map((entry) => shownJson(entry, this.#flags))
         : [];
       this.#inspection.print(jsonLine({ action, key: rawText(key), reason, before, after }));
-    } else {
+    } else if (!this.#skipped.add(item)) {
       const line = `${action.padEnd(7)} ${terminalText(key)}${reason === undefined ? "" : `: ${terminalText(reason)}`}\n`;
       this.#inspection.print(showsValues ? `${line}${changeText(item, this.#flags)}\n` : line);
     }
   }
 
-  summary({ revision, clusterRevision, counts, warnings }: PlanSummary): void {
+  summary({ revision, clusterRevision, counts, pauses, warnings, undo }: PlanSummary): void {
     const parts = Object.entries(counts).map(
       ([name, count]) => `${count} ${COUNT_LABELS[name as keyof typeof counts]}`,
     );
+    const skipped = this.#skipped.text === undefined ? "" : `skip    ${this.#skipped.text}\n`;
     this.#inspection.print(
-      this.#isJson ? jsonLine({ revision, clusterRevision, counts, warnings }) : `${parts.join(", ")}.\n`,
+      this.#isJson
+        ? jsonLine({ revision, clusterRevision, counts, pauses, warnings, undo })
+        : `${skipped}${parts.join(", ")}.\n${pauseLines(pauses)}`,
     );
     for (const warning of warnings) this.#inspection.warn(warning);
   }
 
   /** With `--yes`, writes the plan to the cluster. Otherwise prints how to do that. */
-  async conclude({ counts, clusterRevision }: PlanSummary, write: () => Promise<WriteResult>): Promise<void> {
+  async conclude(
+    { counts, clusterRevision, undo }: PlanSummary,
+    write: (options: ApplyOptions) => Promise<WriteResult>,
+  ): Promise<void> {
     if (this.#flags.bool("yes")) {
-      const result = await write();
+      if (undo !== undefined && !this.#isJson)
+        this.#inspection.print(`This undoes it, and all later changes to the selection:\n  ${undo}\n`);
+      const result = await write(applyOptions(this.#inspection, this.#flags));
       const text = `Wrote ${result.written} key(s) in ${result.transactions} transaction(s).\n`;
       this.#inspection.print(this.#isJson ? jsonLine(result) : text);
     } else if (!this.#isJson) {
