@@ -15,6 +15,9 @@ import { absent, missing, type RunResult, reference, run } from "../reference.ts
 
 const TOKEN = "admin-token";
 const READY_MS = 120_000;
+const SHORT_LEASE = ["lease-duration=4s", "renew-deadline=3s", "retry-period=500ms"].map(
+  (each) => `--leader-elect-${each}`,
+);
 
 /** 1.34 is in the PATH. 1.38 is one program that acts as the component it is started as. Both use kubectl 1.34. */
 export type KubernetesVersion = "1.34" | "1.38";
@@ -54,6 +57,8 @@ export interface ControlPlaneOptions {
   readonly withoutControllers?: boolean;
   /** Without a lease to renew, the controller manager outlives a long outage. */
   readonly withoutLeaderElection?: boolean;
+  /** So many controller managers with a short Lease, each of which starts again when it exits, as under a kubelet. */
+  readonly supervisedControllers?: number;
   /** Only in version 1.34. */
   readonly withScheduler?: boolean;
 }
@@ -63,6 +68,7 @@ export class ControlPlane {
   readonly #port: number;
   readonly #version: KubernetesVersion;
   readonly #children: ChildProcess[];
+  #isClosed = false;
 
   private constructor(folder: string, port: number, version: KubernetesVersion) {
     this.#folder = folder;
@@ -121,17 +127,20 @@ export class ControlPlane {
         "current-context": "x",
       }),
     );
-    plane.#start("kube-controller-manager", [
+    const controllerArgs = [
       `--kubeconfig=${config}`,
       `--service-account-private-key-file=${join(folder, "accounts.key")}`,
       "--use-service-account-credentials=false",
       `--leader-elect=${options.withoutLeaderElection !== true}`,
-      `--secure-port=${await freePort()}`,
       "--bind-address=127.0.0.1",
       `--cert-dir=${join(folder, "controllers")}`,
       `--flex-volume-plugin-dir=${join(folder, "plugins")}`,
       ...(options.controllerArgs ?? []),
-    ]);
+    ];
+    if (options.supervisedControllers === undefined)
+      plane.#start("kube-controller-manager", [`--secure-port=${await freePort()}`, ...controllerArgs]);
+    for (let i = 0; i < (options.supervisedControllers ?? 0); i++)
+      plane.#supervise([...SHORT_LEASE, ...controllerArgs]);
     if (options.withScheduler === true) plane.#start("kube-scheduler", [`--kubeconfig=${config}`, "--secure-port=0"]);
     return plane;
   }
@@ -146,6 +155,16 @@ export class ControlPlane {
     const path = this.#version === "1.34" ? program : reference("kubernetes-1.38");
     if (path === undefined) throw new Error("Kubernetes 1.38 is not built: npm run setup:real -- kubernetes-1.38");
     this.#children.push(spawn(path, args, { argv0: program, stdio: ["ignore", log, log] }));
+  }
+
+  #supervise(args: readonly string[]): void {
+    this.#start("kube-controller-manager", ["--secure-port=0", ...args]);
+    const child = this.#children.at(-1)!;
+    child.on("exit", (_code, signal) => {
+      if (signal !== null || this.#isClosed) return;
+      this.#children.splice(this.#children.indexOf(child), 1);
+      this.#supervise(args);
+    });
   }
 
   /** The programs that have exited. A controller manager or a scheduler does when it loses its leadership. */
@@ -198,6 +217,7 @@ export class ControlPlane {
   }
 
   async close(): Promise<void> {
+    this.#isClosed = true;
     for (const child of this.#children.reverse()) {
       if (child.exitCode !== null || child.signalCode !== null) continue;
       const ended = once(child, "exit");

@@ -98,7 +98,14 @@ test("a follower is the backup and the standby of Kubernetes' stock etcd", { ski
   const port = await freePort();
   const startPlane = async (etcdServers: string[], withoutControllers: boolean): Promise<ControlPlane> => {
     const args = [`--etcd-cafile=${paths.ca}`, `--etcd-certfile=${paths.cert}`, `--etcd-keyfile=${paths.key}`];
-    const options = { folder: `${folder}/plane`, port, etcdServers, args, withoutControllers };
+    const options = {
+      folder: `${folder}/plane`,
+      port,
+      etcdServers,
+      args,
+      withoutControllers,
+      supervisedControllers: 1,
+    };
     const started = await ControlPlane.start(options);
     closers.push(() => started.close());
     return started;
