@@ -352,7 +352,8 @@ test("no command, error or console gives out an encryption key, or stores a valu
   await client.put(key, secretWith("other"));
   await etcdctl(`revert ${key} --rev ${revision} --yes -w json`);
   await client.delete(key);
-  assert.deepEqual(secretsIn(await etcdctl(`undelete ${key} -w yaml`), [VALUE]), [VALUE]);
+  assert.deepEqual(secretsIn(await etcdctl(`undelete ${key} -w yaml`, 1), [VALUE]), []);
+  assert.deepEqual(secretsIn(await etcdctl(`undelete ${key} -w yaml --show-secrets`), [VALUE]), [VALUE]);
   assert.deepEqual(secretsIn(await etcdctl(`undelete ${key} --yes -w json`), [VALUE]), []);
   assert.deepEqual(secretsIn(await etcdctl(`export ${key} -w yaml`), [VALUE]), []);
 
