@@ -201,6 +201,25 @@ test("undelete searches the backup for a listed namespace, and for one that was 
   assert.deepEqual(await readings("shop"), ["shop/new", "shop/old"]);
 });
 
+test("undelete finds in the backup what a namespace lost before the compaction", async () => {
+  const keys = ["configmaps/cafe/a", "configmaps/cafe/b", "secrets/cafe/a", "namespaces/cafe"];
+  for (const key of keys) await client.put(`/registry/${key}`, jsonValue(`Object/${key.replaceAll("/", "-")}`));
+  for (const folder of ["configmaps", "secrets"]) await client.delete({ prefix: `/registry/${folder}/cafe/` });
+  for (const _ of keys) await client.put("/other", "");
+  const { revision } = (await client.delete("/registry/namespaces/cafe")).header;
+  const selection = { objects: { namespaces: ["cafe"] } };
+  const readings = (): Promise<number[]> =>
+    backed({}, async (source) =>
+      (await planUndelete({ source, cluster: new ClusterSource(client), selection })).readings.map(
+        ({ count }) => count,
+      ),
+    );
+  await untilArchived(url, revision);
+  assert.deepEqual(await readings(), [1, 4]);
+  await client.compact(revision - 2);
+  assert.deepEqual(await readings(), [1, 4]);
+});
+
 test("undelete asks before it restores from a backup that ends before the deletion", async () => {
   await untilArchived(url, (await client.put("/stale/a", "old")).header.revision);
   await cp(`${folder}/backup`, `${folder}/stalled`, { recursive: true });

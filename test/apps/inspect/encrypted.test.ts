@@ -1,9 +1,10 @@
 /** The commands of the built etcdctl on objects that are encrypted at rest, with and without the API server's file. */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
-import { writeFileSync } from "node:fs";
+import { readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { promisify } from "node:util";
 import { stringify } from "yaml";
 import { readContents } from "../../../src/apps/doctor/resource-contents.ts";
 import { encryptionConfig, sealWith, useTestKeys } from "../../support/encryption.ts";
@@ -44,16 +45,29 @@ await client.put(KEY, sealOld(KEY, secret("second")));
 await client.put(KEY, sealNew(KEY, secret("second")));
 
 test("get, history and diff show decrypted objects, and select them by labels", async () => {
-  const [kv] = JSON.parse(await etcdctl(`get ${KEY} --rev ${revision} --decode -w json ${KEYS}`)).kvs;
+  const [kv] = JSON.parse(await etcdctl(`get ${KEY} --rev ${revision} --decode -w json --show-secrets ${KEYS}`)).kvs;
   assert.deepEqual(
     [kv.value.data, kv.compressed, kv.decrypted],
     [{ password: "first" }, true, { provider: "aesgcm:v1", keyName: "old" }],
   );
   assert.match(
-    await etcdctl(`history -n shop --selector app=db ${KEYS}`),
+    await etcdctl(`history -n shop --selector app=db --show-secrets ${KEYS}`),
     /- {2}password: first\n\+ {2}password: second\n.*only the encryption changed/s,
   );
   assert.match(await etcdctl(`diff ${KEY} --rev ${revision + 1} ${KEYS}`), /0 added, 0 changed/);
+});
+
+test("what was decrypted is masked in a pipe, and a file that gets it becomes private", async () => {
+  for (const line of [`history ${KEY}`, `diff ${KEY} --rev ${revision} -w json`, `get ${KEY} --decode`]) {
+    const output = await etcdctl(`${line} ${KEYS}`);
+    assert.match(output, /password.*•/);
+    assert.doesNotMatch(output, /first|second/);
+  }
+  const path = join(folder, "decoded.yaml");
+  const get = [join(repository, "dist/cli/etcdctl.js"), `--endpoints=${etcd.clientUrl}`, "get", KEY, "--decode", KEYS];
+  await promisify(execFile)("sh", ["-c", `umask 022; "$@" >${path}`, "sh", process.execPath, ...get]);
+  assert.match(readFileSync(path, "utf8"), /password: second/);
+  assert.equal(statSync(path).mode & 0o777, 0o600);
 });
 
 test("an export keeps the ciphertext, and masks the contents in its comments", async () => {
@@ -72,7 +86,10 @@ test("doctor reads the kinds of encrypted objects", async (t) => {
 
 test("a file from Windows works, and one that cannot be used is an error", async () => {
   const windows = write("windows.yaml", Buffer.from(`\ufeff${YAML.replaceAll("\n", "\r\n")}`, "utf16le"));
-  assert.match(await etcdctl(`get ${KEY} --decode --encryption-provider-config=${windows}`), /password: second/);
+  assert.match(
+    await etcdctl(`get ${KEY} --decode --show-secrets --encryption-provider-config=${windows}`),
+    /password: second/,
+  );
   assert.match(await etcdctl(`watch ${KEY} --decode --encryption-provider-config=${folder}/none`, 1), /no such file/);
   assert.match(await etcdctl(`get ${KEY} ${KEYS}`, 128), /needs --decode/);
 });

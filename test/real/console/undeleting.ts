@@ -11,7 +11,7 @@ export const UNDELETES: readonly ((steps: Steps) => Promise<void>)[] = [
   fromBackup,
   folderByFolder,
   cancelDeletion,
-  unreadableDependent,
+  withoutElection,
 ];
 
 const OWN_KEY = "/registry/namespaces/shop";
@@ -127,16 +127,20 @@ async function cancelDeletion({ ui, root }: Steps): Promise<void> {
   assert.doesNotMatch((await root.get(key))!.value, /deletionTimestamp/);
 }
 
-async function unreadableDependent({ ui, root }: Steps): Promise<void> {
-  const own = "/registry/namespaces/vault";
+async function withoutElection({ ui, root }: Steps): Promise<void> {
+  const [own, system] = ["/registry/namespaces/vault", "/registry/namespaces/kube-system"];
+  // A control plane without leader election.
+  await root.put(system, jsonValue("Namespace/kube-system"));
   await root.put(own, jsonValue("Namespace/vault"));
+  await root.put("/registry/deployments/vault/web", jsonValue("Deployment/web"));
   for (const place of ["cafe", "vault"]) await root.put(`/registry/secrets/${place}/kms`, "k8s:enc:kms:v2:key:x");
-  for (const key of ["/registry/secrets/vault/kms", own]) await root.delete(key);
+  for (const key of ["/registry/deployments/vault/web", "/registry/secrets/vault/kms", own]) await root.delete(key);
   await ui.go(`keys?key=${own}`);
   await ui.button("Undelete").click();
-  await ui.sees(/refuse.*vault\/kms.*--controllers-restarted/, "Undelete");
-  await ui.page.getByLabel("has restarted since the deletion").check();
-  await ui.confirm("Restore 2 keys");
+  await ui.sees(/without leader election.*--controllers-restarted/, "Undelete");
+  await ui.page.getByLabel("I have stopped kube-controller-manager").check();
+  await ui.confirm("Restore 3 keys");
+  await root.delete(system);
 }
 
 async function fromBackup(steps: Steps): Promise<void> {

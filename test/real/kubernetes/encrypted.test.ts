@@ -54,12 +54,12 @@ testEachKubernetes("rewritten objects are readable", { timeout: 600_000 }, async
   plane.must(["delete", "serviceaccount/owner", ...objects]);
   // The dependents must be rewritten to name this new owner.
   const uid = create(owner);
-  etcdctl("undelete -n default --kind serviceaccount --name owner --yes");
+  etcdctl("undelete -n default --kind serviceaccount --name owner --controllers-restarted --yes");
   for (const { provider, kind } of PROVIDERS) {
     const key = `/registry/${kind.toLowerCase()}s/default/a`;
     assert.ok((await client.get(key))!.value.startsWith(`k8s:enc:${provider}:v1:key1:`));
     const served = JSON.parse(plane.must(["get", `${kind}/a`, "-o", "json", "--show-managed-fields"]));
     assert.equal(served.metadata.ownerReferences[0].uid, uid);
-    assert.deepEqual(JSON.parse(etcdctl(`get ${key} --decode -w json --print-value-only`)), served);
+    assert.deepEqual(JSON.parse(etcdctl(`get ${key} --decode --show-secrets -w json --print-value-only`)), served);
   }
 });

@@ -73,6 +73,7 @@ testEachKubernetes("inspection under a real control plane", { timeout: 600_000 }
     folder: join(folder.path, "plane"),
     etcdServers: [`http://${member.endpoint}`],
     args,
+    supervisedControllers: 1,
   });
   const etcdctl = (line: string, code = 0): string => {
     const program = [process.execPath, join(repository, "dist/cli/etcdctl.js")];
@@ -165,8 +166,8 @@ async function deleteShop(plane: ControlPlane): Promise<void> {
   await plane.until("the namespace is gone", ["get", "namespace", "shop", "--ignore-not-found"], (text) => text === "");
 }
 
-async function undeleteNamespace({ plane, client, url, keys, etcdctl }: Setup): Promise<void> {
-  const read = ["get", ...SHOP, "-o", "jsonpath={range .items[*]}{.spec}{.data}{end}"];
+async function undeleteNamespace({ plane, client, url, etcdctl }: Setup): Promise<void> {
+  const read = ["get", ...SHOP, "-o", "jsonpath={range .items[*]}{.metadata.uid}{.spec}{.data}{end}"];
   const before = plane.must(read);
   await deleteShop(plane);
   plane.must(["create", "configmap", "later", "--from-literal=a=kept"]);
@@ -174,11 +175,16 @@ async function undeleteNamespace({ plane, client, url, keys, etcdctl }: Setup): 
   const { revision } = (await client.range("x")).header;
   await client.compact(revision, { physical: true });
   await untilArchived(url, revision);
-  assert.match(etcdctl("undelete --namespace shop --yes", 1), /refuse +\S+token: it is encrypted/);
-  const output = etcdctl(`undelete --namespace shop ${keys} --yes`);
-  assert.match(output, /skip +\d+ Event\(s\) and \d+ Pod\(s\).*in 1 transaction/s);
+  // The encrypted Secret needs no key: it gets the same bytes.
+  const output = etcdctl("undelete --namespace shop --yes");
+  assert.match(output, /skip +\d+ Event\(s\) and \d+ Pod\(s\).*Pause: .*in 1 transaction/s);
   await untilWebPod(plane);
   assert.equal(plane.must(read), before);
+  const nodePort = plane.must(["get", "-n", "shop", "service/web", "-o", "jsonpath={.spec.ports[0].nodePort}"]);
+  assert.match(
+    plane.kubectl(["create", "service", "nodeport", "a", "--tcp=80", `--node-port=${nodePort}`]).stderr,
+    /already allocated/,
+  );
   // The API server checks a Job's selector against its UID.
   plane.must(["label", "-n", "shop", "job/once", "cake/plum", "later=changed"]);
   assert.equal(plane.must(["get", "namespace", "shop", "-o", "jsonpath={.status.phase}"]), "Active");

@@ -41,7 +41,7 @@ export async function selectLikeKubectl({ plane, client, etcdctl }: Setup): Prom
     assert.deepEqual(await names(client, { namespaces: ["labels"], kinds: ["limits"], labels }), listed ?? [], labels);
   }
 
-  // For a paused Deployment, the controller's last write is the observed generation. A later one would stop the revert.
+  // For a paused Deployment, the controller's last write is the observed generation.
   const observed = ["get", "deployment/app", "-n", "labels", "-o", "jsonpath={.status.observedGeneration}"];
   plane.must(["create", "-f", "-"], PAUSED_DEPLOYMENT);
   await plane.until("the Deployment is observed", observed, (text) => text === "1");

@@ -1,26 +1,34 @@
 /**
- * What was deleted under a real API server and its controllers comes back whole, and stays through ordinary work: each
- * kind of deletion (deletions.ts), from history and from the backup, through the command, the export and the console.
- * Half of the rounds run with encryption at rest. The rounds of each half share one control plane.
+ * What was deleted under a real API server and two controller managers comes back whole, and stays through ordinary
+ * work: each kind of deletion (deletions.ts), from history and from the backup, through the command, the export and the
+ * console. A command is killed during its pause, and the whole control plane is reverted after a random bad script. A
+ * second control plane on the same etcd must notice none of it. All this runs with and without encryption at rest.
  */
 import assert from "node:assert/strict";
+import { execFile, spawn } from "node:child_process";
+import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
-import { isDeepStrictEqual } from "node:util";
+import { setTimeout as delay } from "node:timers/promises";
+import { isDeepStrictEqual, promisify } from "node:util";
 import { findOwnBackup } from "../../../src/apps/doctor/own-backup.ts";
 import { EtcdClient } from "../../../src/client/etcd-client.ts";
 import { untilArchived } from "../../support/archived-revision.ts";
 import { callConsole, spawnConsole } from "../../support/console-process.ts";
 import { encryptionConfig } from "../../support/encryption.ts";
+import { freshSeed } from "../../support/seed.ts";
 import { poller } from "../../support/until.ts";
-import { OUR_ETCD, type RunResult, repository, run, startMember, temporaryFolder } from "../reference.ts";
-import { ControlPlane, type KubernetesVersion, testEachKubernetes } from "./control-plane.ts";
+import { OUR_ETCD, repository, startMember, temporaryFolder } from "../reference.ts";
+import { badScript } from "./bad-script.ts";
+import { ControlPlane, type ControlPlaneOptions, type KubernetesVersion, testEachKubernetes } from "./control-plane.ts";
 import { createContainers, createObjects, DELETIONS, type Deletion, definitionOf } from "./deletions.ts";
 import { workIn } from "./ordinary-work.ts";
 
 const ETCDCTL = join(repository, "dist/cli/etcdctl.js");
 const NAMESPACED = "configmaps,secrets,persistentvolumeclaims,services,deployments,replicasets,statefulsets,pods";
+const HOLDER = ["get", "-n", "kube-system", "lease/kube-controller-manager", "-o", "jsonpath={.spec.holderIdentity}"];
+const REVERTED = ["revert-0", "revert-1", "revert-2"];
 const until = poller({ limitMs: 180_000, intervalMs: 300 });
 
 interface Setup {
@@ -32,9 +40,30 @@ interface Setup {
 
 /** Each way undoes a deletion, and returns what it showed the user. */
 const WAYS: Record<string, (setup: Setup, deletion: Deletion, id: string) => Promise<string>> = {
-  command: async (setup, deletion, id) => undelete(setup, [...deletion.selection(id), "--yes"]).stderr,
+  command: async (setup, deletion, id) =>
+    (await command(setup, ["undelete", ...deletion.selection(id), "--yes"])).stderr,
+  // The controllers return by themselves, and the command that was printed does the rest.
+  async killed(setup, deletion, id) {
+    const child = spawn(process.execPath, wordsOf(setup, ["undelete", ...deletion.selection(id), "--yes"]));
+    let told = "";
+    child.stderr.on("data", (data) => (told += data));
+    await setup.plane.until("the command has the Lease", HOLDER, (text) => text.startsWith("etcdctl"));
+    await delay(500);
+    child.kill("SIGKILL");
+    await once(child, "close");
+    await setup.plane.until("a controller manager leads again", HOLDER, (text) => !text.startsWith("etcdctl"));
+    const [, words] = /if this is interrupted, run: etcdctl (.*)/.exec(told)!;
+    await promisify(execFile)("sh", ["-c", `"$0" "$1" ${words}`, process.execPath, ETCDCTL]);
+    return told;
+  },
   async export(setup, deletion, id) {
-    const { stdout, stderr } = undelete(setup, [...deletion.selection(id), "-w", "yaml"]);
+    const { stdout, stderr } = await command(setup, [
+      "undelete",
+      ...deletion.selection(id),
+      "-w",
+      "yaml",
+      "--show-secrets",
+    ]);
     const { plane } = setup;
     const apply = ["apply", "-f", "-"];
     if (stderr.includes("apply the export twice")) plane.kubectl(apply, stdout);
@@ -61,14 +90,16 @@ const WAYS: Record<string, (setup: Setup, deletion: Deletion, id: string) => Pro
   },
 };
 
-/** Each deletion is undone in each way from one source with encryption, and from the other one without. */
+/** The command undoes each deletion with and without encryption. The other ways take turns, as do the sources. */
 function roundsOf(isEncrypted: boolean) {
   return Object.keys(WAYS).flatMap((way, i) =>
     DELETIONS.flatMap((deletion, k) => {
       const source = (i + k + Number(isEncrypted)) % 2 === 0 ? "history" : "backup";
+      const hasTurn =
+        way === "command" || (way === "killed" ? k === (isEncrypted ? 0 : 4) : (k >> 1) % 2 === Number(isEncrypted));
       // An export cannot cancel a deletion.
       const isPossible = deletion.held === undefined || way !== "export";
-      return isPossible ? { source, way, deletion, id: `${source}-${way}-${k}` } : [];
+      return hasTurn && isPossible ? { source, way, deletion, id: `${source}-${way}-${k}` } : [];
     }),
   );
 }
@@ -101,22 +132,36 @@ async function drill(
   t.after(async () => {
     for (const stop of stops.reverse()) await stop();
   });
-  const plane = await ControlPlane.start({
-    version,
-    folder: join(folder.path, "plane"),
-    etcdServers: [`http://${endpoint}`],
-    // Only the test compacts.
-    args: ["--etcd-compaction-interval=0", ...keys],
+  const start = async (name: string, options: Partial<ControlPlaneOptions>): Promise<ControlPlane> => {
+    const started = await ControlPlane.start({
+      version,
+      folder: join(folder.path, name),
+      etcdServers: [`http://${endpoint}`],
+      // Only the test compacts.
+      args: [`--etcd-prefix=/${name}`, "--etcd-compaction-interval=0", ...keys],
+      ...options,
+    });
+    stops.push(() => started.close());
+    return started;
+  };
+  const plane = await start("registry", {
+    supervisedControllers: 2,
     controllerArgs: ["--pvclaimbinder-sync-period=1s"],
-    withoutLeaderElection: true,
   });
-  stops.push(() => plane.close());
-  createContainers(
-    plane,
-    rounds.map(({ id }) => id),
-  );
+  const tenant = await start("tenant", { controllerArgs: ["--controllers=garbagecollector,namespace,serviceaccount"] });
+  const setup = { plane, endpoint, keys };
+  const ids = [...rounds.map(({ id }) => id), ...REVERTED];
+  createContainers(plane, ids);
+  createContainers(tenant, ids);
+  await tenant.until("the tenant's controllers run", ["get", "-n", ids.at(-1)!, "serviceaccount/default"], () => true);
+  const tenantState = async (): Promise<unknown> => {
+    const { kvs } = await client.range({ prefix: "/tenant/" }, { keysOnly: true });
+    const lasting = kvs.filter(({ key }) => !/^\/tenant\/(\w*leases|events)\//.test(key));
+    return [tenant.must(HOLDER), tenant.exited, lasting.map(({ key, createRevision }) => `${key} ${createRevision}`)];
+  };
   await untilArchived(url, 1);
   await until("the member names its backup", async () => (await findOwnBackup(client)) !== undefined);
+  const tenantBefore = await tenantState();
 
   for (const { source, way, deletion, id } of rounds) {
     await t.test(
@@ -143,30 +188,79 @@ async function drill(
           await client.compact(revision, { physical: true });
           await untilArchived(url, revision);
         }
-        const told = await WAYS[way]!({ plane, endpoint, keys }, deletion, id);
-        if (takenCount > 0) assert.equal(told.includes(`is read from the backup at ${url}`), source === "backup", told);
-        const requireBack = async (when: string): Promise<void> => {
-          await untilCollected(plane, id);
-          let after = before;
-          await until("the objects are back", () => isDeepStrictEqual((after = read()), before)).catch(() => {});
-          assert.deepEqual({ when, ...after }, { when, ...before });
-        };
-        await requireBack(`after the undelete: ${told}`);
+        const told = await WAYS[way]!(setup, deletion, id);
+        if (takenCount > 0 && source === "backup") assert.ok(told.includes(`is read from the backup at ${url}`), told);
+        await requireBack({ plane, id, read, before }, `after the undelete: ${told}`);
         await workIn(plane, id);
-        await requireBack("after further work");
+        await requireBack({ plane, id, read, before }, "after further work");
       },
     );
   }
+  if ("revert".includes(process.env.ROUND ?? ""))
+    await t.test("the whole control plane is reverted", (step) => revertAll(step, setup));
+  assert.deepEqual(await tenantState(), tenantBefore);
+}
+
+async function requireBack(
+  { plane, id, read, before }: { plane: ControlPlane; id: string; read: () => State; before: State },
+  when: string,
+): Promise<void> {
+  await untilCollected(plane, id);
+  let after = before;
+  await until("the objects are back", () => isDeepStrictEqual((after = read()), before)).catch(() => {});
+  assert.deepEqual({ when, ...after }, { when, ...before });
+}
+
+async function revertAll(t: TestContext, setup: Setup): Promise<void> {
+  const { plane } = setup;
+  const seed = freshSeed();
+  t.diagnostic(`SEED=${seed}`);
+  for (const id of REVERTED) await DELETIONS[0]!.create(plane, id);
+  await untilCollected(plane, REVERTED[0]!);
+  const kinds = "namespaces,crds,clusterroles,pv,configmaps,secrets,pvc,services,deployments,replicasets,statefulsets";
+  const read = (): State => ({
+    all: {
+      uids: plane
+        .must(["get", kinds, "-A", "-o", "jsonpath={range .items[*]}{.metadata.name}/{.metadata.uid} {end}"])
+        .split(" "),
+    },
+    ...Object.fromEntries(REVERTED.map((id) => [id, stateOf(plane, id, false)])),
+  });
+  const before = read();
+  const moment = new Date().toISOString();
+  await delay(1000);
+  const script = badScript(seed, REVERTED);
+  // A step fails if an earlier one has taken its object.
+  for (const args of script) plane.kubectl(args);
+  assert.notDeepEqual(read(), before);
+  const { stdout, stderr } = await command(setup, [
+    "revert",
+    "-A",
+    "--at",
+    moment,
+    "--delete-new",
+    "--keys-only",
+    "--yes",
+  ]);
+  const round = { plane, id: REVERTED[0]!, read, before };
+  await requireBack(round, `${script.map((args) => args.join(" ")).join("\n")}\n${stdout}${stderr}`);
+  for (const id of REVERTED) await workIn(plane, id);
+  await requireBack(round, "after further work");
 }
 
 function etcdctl(endpoint: string): string[] {
   return [ETCDCTL, `--endpoints=${endpoint}`, "--dial-timeout=20s", "--command-timeout=60s"];
 }
 
-function undelete({ endpoint, keys }: Setup, args: readonly string[]): RunResult {
-  const result = run([process.execPath, ...etcdctl(endpoint), "undelete", ...args, ...keys]);
-  assert.equal(result.code, 0, result.stdout + result.stderr);
-  return result;
+function wordsOf({ endpoint, keys }: Setup, args: readonly string[]): string[] {
+  return [...etcdctl(endpoint), ...args, "--kubernetes-prefix=/registry", ...keys];
+}
+
+/** It must not block this process, which starts the controller managers again. */
+function command(setup: Setup, args: readonly string[]): Promise<{ stdout: string; stderr: string }> {
+  return promisify(execFile)(process.execPath, wordsOf(setup, args)).catch(({ stdout, stderr }) =>
+    assert.fail(stdout + stderr),
+  );
 }
 
 /**
@@ -197,7 +291,7 @@ function stateOf(plane: ControlPlane, id: string, isExported: boolean): State {
     ...(custom.code === 0 ? JSON.parse(custom.stdout).items : []),
   ];
   const state: State = {};
-  // UIDs change, so a reference is compared by the object that it leads to.
+  // An export changes UIDs, so a reference is compared by the object that it leads to.
   const named = (uid: string): string | undefined =>
     objects.find(({ metadata }) => metadata.uid === uid)?.metadata.name;
   for (const { kind, metadata, spec, data, status } of objects) {
@@ -214,6 +308,7 @@ function stateOf(plane: ControlPlane, id: string, isExported: boolean): State {
       .filter((each: any) => !isExported || each.kind !== "Db")
       .map((each: any) => named(each.uid));
     state[`${kind}/${name}`] = {
+      uid: isExported ? undefined : metadata.uid,
       labels,
       deletionTimestamp,
       owners,

@@ -120,7 +120,7 @@ export class Plans {
         // Plan again before writing, because the checks depend on the live keys.
         const fresh = await this.#backend.backed(params, plan);
         if (digestOf(fresh) !== digest) throw outdated();
-        return await applyPlan(client, fresh);
+        return { written: (await applyPlan(client, fresh)).written };
       };
       const isUnknown = shown.outcome === "nothing" && shown.existing === 0 && options.revision === undefined;
       const limit =

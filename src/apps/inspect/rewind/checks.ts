@@ -5,9 +5,19 @@
 import { textAt } from "../../kubernetes/document.ts";
 import { LiveEncryption } from "../../kubernetes/live-encryption.ts";
 import { rootsOfCluster } from "../../kubernetes/object-key.ts";
+import { dropsVersion, objectsPrefixOf, versionOf, versionsOf } from "./definitions.ts";
 import { effectOf, haveSameData, isSuccessor, type Step } from "./effects.ts";
 import { isGenerated } from "./present.ts";
-import { API_SERVICES, CLAIMS, DEFINITIONS, isIrreplaceable, mayHaveKind, NAMESPACES, VOLUMES } from "./resources.ts";
+import {
+  API_SERVICES,
+  CLAIMS,
+  DEFINITIONS,
+  isCustom,
+  isIrreplaceable,
+  mayHaveKind,
+  NAMESPACES,
+  VOLUMES,
+} from "./resources.ts";
 import { marked } from "./revival.ts";
 import { containersOf, documentOf, type Owner, type StoredObject } from "./stored-object.ts";
 import {
@@ -24,7 +34,7 @@ import type { Wanted } from "./wanted.ts";
 export interface LiveState {
   /** By key: the live versions of the wanted keys, and their containers, possible owners, claims and volumes. */
   readonly objects: ReadonlyMap<string, StoredObject>;
-  /** The live objects that may hold what a wanted one needs exclusively. */
+  /** The live objects that may hold what a wanted one needs exclusively, or a version that it drops. */
   readonly holders: readonly StoredObject[];
   /** The encryption keys that live values use. */
   readonly encryptions: LiveEncryption;
@@ -127,6 +137,7 @@ class Checker {
   readonly #holders = new Map<string, StoredObject>();
   /** The live and wanted APIServices of aggregated API servers, by API group. */
   readonly #aggregators: ReadonlyMap<string, readonly StoredObject[]>;
+  readonly #versions = new Map<string, readonly string[]>();
   readonly #undecided = new Set<Step>();
 
   constructor(steps: readonly Step[], live: LiveState, options: CheckOptions) {
@@ -188,7 +199,7 @@ class Checker {
       this.#checkContainers(wanted.object) ??
       this.#checkOwners(wanted.object) ??
       this.#checkClaim(step) ??
-      (effect === "keep" ? undefined : this.#checkAllocations(wanted.object))
+      (effect === "keep" ? undefined : (this.#checkVersions(step) ?? this.#checkAllocations(wanted.object)))
     );
   }
 
@@ -277,7 +288,30 @@ class Checker {
     return undefined;
   }
 
-  /** One existing owner is enough: Kubernetes' garbage collector keeps an object as long as any of its owners exists. */
+  #checkVersions({ wanted: { object }, live }: Step): Objection | undefined {
+    if (dropsVersion(object, live)) {
+      const [prefix, versions] = [objectsPrefixOf(object), versionsOf(object)];
+      const stays = ({ key }: StoredObject): boolean => (this.#byKey.get(key)?.effect ?? "keep") === "keep";
+      const left = this.#live.holders.find(
+        (each) => each.key.startsWith(prefix) && stays(each) && !versions.includes(versionOf(each)),
+      );
+      return left && refuse(`${left.key} is stored in a version that it lacks; listing them would fail`);
+    }
+    const key = isCustom(object) && object.isReadable ? [...containersOf(object).values()].at(-1) : undefined;
+    if (key === undefined) return undefined;
+    const versions = this.#versions.getOrInsertComputed(key, () => {
+      const step = this.#byKey.get(key);
+      const isWritten = step !== undefined && step.effect !== "keep" && this.#isGranted(step);
+      const definition = isWritten ? step.wanted.object : this.#live.objects.get(key);
+      return definition === undefined ? [] : versionsOf(definition);
+    });
+    if (versions.length === 0 || versions.includes(versionOf(object))) return undefined;
+    return refuse(
+      `its definition no longer has the version ${versionOf(object)}; listing ${object.path!.resource} would fail`,
+    );
+  }
+
+  /** One existing owner is enough: the garbage collector keeps an object as long as any of its owners exists. */
   #checkOwners(object: StoredObject): Objection | undefined {
     const found = object.owners.map((owner) => this.#findOwner(object, owner));
     const objections = found.filter((each) => typeof each !== "string");
@@ -365,13 +399,16 @@ class Checker {
   }
 }
 
-function checkValue({ path, damage, isFromApiServer, isTerminating, unreadable }: StoredObject): Objection | undefined {
+function checkValue(object: StoredObject): Objection | undefined {
+  const { path, damage, isFromApiServer, isTerminating, unreadable, namespace } = object;
   if (path === undefined) {
     return isFromApiServer
       ? refuse("it is a Kubernetes object under an unknown prefix; give --kubernetes-prefix")
       : undefined;
   }
   if (isTerminating) return refuse("it has a deletionTimestamp and would be deleted again; choose an earlier revision");
+  if (namespace !== "" && namespace !== path.namespace)
+    return refuse(`it is an object of the namespace ${namespace}; use kubectl`);
   if (damage !== undefined) return refuse(`its value could break listing ${path.resource} (${damage})`);
   return path.resource === "resourceclaims" && unreadable !== undefined
     ? refuse(`its devices may belong to another claim by now, and it is ${unreadable}`)

@@ -119,9 +119,11 @@ test("an object that is written all the time is reverted, unless newer changes m
   await assert.rejects(apply(strict, { isStrict: true }), /a changed after the plan was made/);
   // Each of these writes comes between a read of the key and the transaction that depends on it.
   let count = 0;
-  const racing = Object.create(client, {
-    txn: { value: () => (void put({ [A]: map("a", `red ${count++}`) }), client.txn()) },
-  });
+  const txn = (): unknown => {
+    void put({ [A]: map("a", `red ${count++}`) });
+    return client.txn();
+  };
+  const racing = Object.create(client, { txn: { value: txn } });
   await applyPlan(racing, planned);
   assert.deepEqual([(await read(A)).data.color, count > 3], ["blue", true]);
 });
@@ -229,6 +231,33 @@ test("the node ports of a restored Service are reserved in the API server's reco
   assert.doesNotMatch(planned.warnings.join(), /not reserved/);
   await apply(planned);
   assert.equal((await read(record)).data, Uint8Array.of(2, 1).toBase64());
+});
+
+test("no object is left in a version that its definition lacks", async () => {
+  const [key, old] = ["apiextensions.k8s.io/customresourcedefinitions/cakes.example.com", "example.com/cakes/shop/old"];
+  const stored = (version: string, ...names: string[]): Record<string, string> => {
+    const fields = { spec: { versions: [{ name: version }] }, status: { storedVersions: [version] } };
+    const cakes = names.map((name) => [
+      `example.com/cakes/shop/${name}`,
+      jsonValue(`Cake/${name}`, {}, { apiVersion: `example.com/${version}` }),
+    ]);
+    return { [key]: jsonValue("CustomResourceDefinition/cakes.example.com", {}, fields), ...Object.fromEntries(cakes) };
+  };
+  const revision = await saved(stored("v1", "old"));
+  await put(stored("v2", "old", "new"));
+  assert.match(
+    refusalsOf(await plan(revision, { names: ["old"] })),
+    /old: its definition no longer has the version v1/,
+  );
+  assert.match(
+    refusalsOf(await plan(revision, {}, { deletesNew: false })),
+    /example.com: \S+new is stored in a version/,
+  );
+  await apply(await plan(revision));
+  assert.deepEqual(
+    [await read(key), await read(old)],
+    Object.values(stored("v1", "old")).map((each) => JSON.parse(each)),
+  );
 });
 
 test("a revert asks which control plane is meant if another existed then", async () => {

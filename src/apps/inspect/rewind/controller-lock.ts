@@ -11,6 +11,7 @@ import { op } from "../../../client/kv/operation.ts";
 import { type Condition, compare } from "../../../client/kv/transaction.ts";
 import { type Document, valueAt } from "../../kubernetes/document.ts";
 import type { ClusterSource } from "../source/cluster-source.ts";
+import { undefinedOnError } from "../source/scan.ts";
 import type { Entry } from "../source/source.ts";
 import {
   type ControllerLease,
@@ -51,7 +52,7 @@ export class ControllerLock implements Fence {
     return Math.max(0, this.#quietAtMs - this.#clock.now());
   }
 
-  /** Takes the Lease from its holder, and renews it until {@link release}. Rejects with ToolError if that cannot work. */
+  /** Takes the Lease from its holder, and renews it until {@link release}. May reject with ToolError. */
   async acquire(): Promise<void> {
     const clock = this.#clock;
     let lease = await this.#read();
@@ -61,10 +62,15 @@ export class ControllerLock implements Fence {
     const isOld = Math.abs(clock.wallNow() - (lease.renewedMs ?? clock.wallNow())) > lease.durationSeconds * 1000;
     if (isOld && lease.holder !== "" && !lease.holder.startsWith(HOLDER_PREFIX) && !(await this.#changes(lease, 1)))
       throw this.#refusal("nobody renews its Lease, so it is down or runs without leader election");
-    do {
-      lease = await this.#read();
-      this.#former = lease;
-    } while (!(await this.#put(lease.entry, (old) => this.#claimed(old, lease))));
+    for (let isTaken: boolean | undefined = false; !isTaken;) {
+      const former = (lease = await this.#read());
+      isTaken = await undefinedOnError(
+        "PermissionDenied",
+        this.#put(former.entry, (old) => this.#claimed(old, former)),
+      );
+      if (isTaken === undefined) throw this.#refusal("you may not write its Lease");
+    }
+    this.#former = lease;
     this.#quietAtMs = clock.now() + lease.waitMs;
     this.#renewals = clock.setRepeating(
       (lease.durationSeconds * 1000) / RENEWALS_PER_DURATION,

@@ -1,6 +1,6 @@
 /** Decides what kind of write gives a key its wanted state, and makes the value to write. It does no I/O. */
 import { isDeepStrictEqual } from "node:util";
-import { type Document, textAt, valueAt } from "../../kubernetes/document.ts";
+import { type Document, textAt, valueAt, without } from "../../kubernetes/document.ts";
 import type { StoredValue } from "../../kubernetes/keyring.ts";
 import { decodeStored, haveSameContents } from "../../kubernetes/stored-value.ts";
 import { editedValue } from "./edit-object.ts";
@@ -80,8 +80,12 @@ export function valueFor(
       ? editedValue(entry, (earlier, now) => edit(withPresent(earlier, { live: now, resource })), base)
       : editedValue(base, edit);
   const result = { key: live.key, value };
-  if (value === live.value || isEquivalent(decodeStored(result).object!, decodeStored(live).object!)) return live.value;
-  return editedValue(result, inNextGeneration);
+  if (value === live.value) return value;
+  const [after, now] = [result, live].map((each) => decodeStored(each).object!) as [Document, Document];
+  if (isEquivalent(after, now)) return live.value;
+  const isRelabelled =
+    base.value === live.value && isEquivalent(without(after, ["metadata"]), without(now, ["metadata"]));
+  return isRelabelled ? value : editedValue(result, inNextGeneration);
 }
 
 function isEquivalent(a: Document, b: Document): boolean {

@@ -1,11 +1,12 @@
 /** Turns the decisions of checks.ts into the items of a plan, with the values to write. It does no I/O. */
-import { textAt } from "../../kubernetes/document.ts";
+import { textAt, valueAt } from "../../kubernetes/document.ts";
 import type { Entry } from "../source/source.ts";
 import { type CheckOptions, type Decision, decide, type LiveState } from "./checks.ts";
+import { dropsVersion } from "./definitions.ts";
 import { isSuccessor, type ObjectEdit, valueFor } from "./effects.ts";
 import { reservationsOf } from "./node-ports.ts";
 import { restarted, unallocated, unbound, withNewOwners, withOwners, withValue } from "./revival.ts";
-import { containersOf } from "./stored-object.ts";
+import { containersOf, documentOf } from "./stored-object.ts";
 import { claimKeyOf, claimUidOf, volumeKeyOf } from "./volumes.ts";
 import type { PlanItem, Wanted } from "./wanted.ts";
 
@@ -84,6 +85,9 @@ function editsOf({ wanted, live, effect, uid, revives, ownerUids, isUnbound }: D
   const edits: ObjectEdit[] = [];
   if (resource === "pods" && revives && uid !== live?.uid) edits.push((old) => restarted(old, uid));
   if (resource === "resourceclaims" && isCopied) edits.push(unallocated);
+  // The live status lists the dropped version as stored.
+  if (effect === "update" && dropsVersion(object, live))
+    edits.push((old) => withValue(old, ["status"], valueAt(documentOf(object), "status")));
   if (isUnbound) edits.push(unbound);
   const moved = new Map(ownerUids.entries().filter(([from, to]) => from !== to));
   if (moved.size > 0) edits.push((old) => withNewOwners(old, moved));

@@ -6,6 +6,7 @@ import { ALL_KEYS, coveredParts, prefixSpan } from "../source/key-span.ts";
 import { readKey, type ScanOptions, scan, undefinedOnError } from "../source/scan.ts";
 import type { Source } from "../source/source.ts";
 import type { LiveState } from "./checks.ts";
+import { dropsVersion, objectsPrefixOf } from "./definitions.ts";
 import { portRecordKeyOf } from "./node-ports.ts";
 import { copyOf, type ObjectsOptions, readObjects } from "./read-keys.ts";
 import { ALLOCATIONS, containersOf, type StoredObject, storedObject } from "./stored-object.ts";
@@ -64,7 +65,8 @@ export class LiveReader {
     const aggregators = undefinedKinds.map((key) => key.replace(/apiextensions\.k8s\.io\/.*/, API_SERVICE_PATH));
     for (const each of await this.#under(aggregators)) objects.set(each.key, each);
     const allocating = planned.filter(({ path }) => ALLOCATIONS.has(path!.resource));
-    const holders = await this.#under(allocating.map(({ path }) => path!.resourcePrefix));
+    const narrowed = planned.filter((each) => dropsVersion(each, current.get(each.key))).map(objectsPrefixOf);
+    const holders = await this.#under([...allocating.map(({ path }) => path!.resourcePrefix), ...narrowed]);
     const services = planned.filter(({ path }) => path!.resource === "services");
     let reservesAddresses = true;
     for (const [key, [service]] of Map.groupBy(services, portRecordKeyOf)) {

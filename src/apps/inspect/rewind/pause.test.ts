@@ -15,7 +15,9 @@ beforeEach(() => put({ [LEASE]: leaseValue("leader"), "namespaces/kube-system": 
 
 const [MAP, WEB] = ["configmaps/shop/a", "deployments/shop/web"];
 const DEFINITION = "apiextensions.k8s.io/customresourcedefinitions/cakes.example.com";
-const lease = async (): Promise<any> => (await read(LEASE)).spec;
+type Spec = Record<"holderIdentity" | "renewTime", string> &
+  Record<"leaseDurationSeconds" | "leaseTransitions", number>;
+const lease = async (): Promise<Spec> => (await read(LEASE)).spec;
 
 async function lose(values: Record<string, string>): Promise<Plan> {
   await put(values);
@@ -73,12 +75,12 @@ for (const [name, [needsPause, planned]] of Object.entries(NEEDS)) {
 
 test("the Lease is taken, renewed and held for longer than its duration before the write, and then cleared", async () => {
   const planned = await loseWeb();
-  const seen: any[] = [];
+  const seen: (Spec & { isWritten: boolean })[] = [];
   const look = async (): Promise<void> =>
     void seen.push({ ...(await lease()), isWritten: (await read(WEB)) !== undefined });
   const renew = async (): Promise<void> => {
     clock.repeating!();
-    await until(async () => (await lease()).renewTime !== seen[0].renewTime, "the Lease is renewed");
+    await until(async () => (await lease()).renewTime !== seen[0]!.renewTime, "the Lease is renewed");
   };
   const clock = new WaitingClock([look, renew, ...Array.from({ length: 15 }, () => look)]);
   await applyPlan(client, planned, { clock });

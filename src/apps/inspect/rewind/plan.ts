@@ -1,7 +1,7 @@
 /**
- * The one plan of `undelete`, `revert` and `import`, which differ only in where the wanted state (wanted.ts) comes from.
- * It compares that state with the live cluster, checks each write, and finds out whose controllers must be paused. It
- * writes nothing: apply.ts does.
+ * The one plan of `undelete`, `revert` and `import`, which differ only in where the wanted state (wanted.ts) comes
+ * from. It compares that state with the live cluster, checks each write, and finds out whose controllers must be
+ * paused. It writes nothing: apply.ts does.
  */
 import { randomUUID } from "node:crypto";
 import type { Source } from "../source/source.ts";

@@ -102,7 +102,7 @@ export function withOwners(object: Document, references: readonly Document[]): D
   return added.length === 0 ? object : withValue(object, ["metadata", "ownerReferences"], [...present, ...added]);
 }
 
-/** Many operators act only on a new generation, so the API server raises it with each change and deletion mark. */
+/** Many operators act only on a new generation, so the API server raises it with each deletion mark and new spec. */
 export function inNextGeneration(object: Document): Document {
   const generation = valueAt(object, "metadata", "generation");
   return typeof generation === "number" ? withValue(object, ["metadata", "generation"], generation + 1) : object;

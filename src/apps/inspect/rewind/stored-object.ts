@@ -41,6 +41,8 @@ export interface StoredObject {
   /** Why decoding failed, or undefined if it did not fail. */
   readonly damage: string | undefined;
   readonly uid: string;
+  /** The namespace that the object itself names, or the empty string. */
+  readonly namespace: string;
   readonly isTerminating: boolean;
   readonly owners: readonly Owner[];
   /** What the object holds exclusively, such as `cluster IP 10.0.0.7`, `node port 30080` or a volume's disk. */
@@ -80,6 +82,7 @@ export function storedObject(entry: Entry, roots: readonly string[]): StoredObje
     isReadable,
     damage,
     uid: copyAt(metadata, "uid"),
+    namespace: copyAt(metadata, "namespace"),
     isTerminating: textAt(metadata, "deletionTimestamp") !== "",
     owners: [...listAt(metadata, "ownerReferences").map(ownerOf), ...accountOf(value.object)],
     allocations: ALLOCATIONS.get(path?.resource)?.(spec) ?? [],

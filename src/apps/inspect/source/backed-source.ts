@@ -8,6 +8,8 @@ import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import { ToolError } from "../../../base/errors/tool-error.ts";
 import { EtcdError } from "../../../client/errors.ts";
 import type { ToolEnvironment } from "../../../etcd/disk/tool-environment.ts";
+import { revisionBefore } from "../changes/lease-start.ts";
+import { kubernetesRoots } from "../kubernetes-roots.ts";
 import type { ClusterBackup, ClusterBackupOptions } from "./cluster-backup.ts";
 import type { ClusterSource } from "./cluster-source.ts";
 import { compactionLimit, compactRevisionOf } from "./history-limit.ts";
@@ -140,8 +142,14 @@ export class BackedSource implements Source {
   async revisionAt(timeMs: number): Promise<number> {
     const lookup = await this.#find();
     if (lookup.backup !== undefined) return lookup.backup.revisionAt(timeMs);
+    const [root] = await kubernetesRoots(this.#cluster);
+    const revision = await revisionBefore(this.#cluster, { root: root!, timeMs }, {});
+    const dated =
+      revision === undefined
+        ? ""
+        : ` Kubernetes' Leases show that --rev=${revision} is at least 10 s before that time.`;
     throw new ToolError("a cluster records no times, only its backup does").withHint(
-      obstacleHint(lookup) ?? "give a backup URL with --from, or a revision with --rev.",
+      (obstacleHint(lookup) ?? "give a backup URL with --from, or a revision with --rev.") + dated,
     );
   }
 

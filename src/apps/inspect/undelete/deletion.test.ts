@@ -372,6 +372,19 @@ function splitAt(compactRevision: number): Source {
   return Object.assign(new ClusterSource(client), { changes });
 }
 
+test("a faulty backup does not block what the cluster's own history can undo", async () => {
+  await tell("shop a 2 ~shop -a -shop");
+  const source = splitAt((await client.range("x")).header.revision - 4);
+  const { changes } = source;
+  source.changes = (span, options, visit) =>
+    changes(span, options, visit).then((found) =>
+      found.earlierRevision ? found : assert.fail("a segment is damaged"),
+    );
+  const planned = await planUndelete({ source, cluster, selection: key("shop") });
+  assert.equal(restored(planned), "a shop");
+  assert.match(planned.warnings.join(), /earlier deletions are not seen: a segment is damaged/);
+});
+
 test("a plan is the same wherever a compaction fell", async () => {
   const pool = ["a", "b", "c", "web", "rs2", "pod", "event", "p", "q", "r"];
   const step = fc.oneof(

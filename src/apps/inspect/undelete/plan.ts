@@ -103,9 +103,18 @@ export async function planUndelete(request: UndeleteOptions): Promise<UndeletePl
 }
 
 /** Returns the roots of the one control plane that exists or existed. Throws ToolError if there are several. */
-async function onlyCluster({ source, cluster, signal, onProgress }: UndeleteOptions): Promise<readonly string[]> {
+async function onlyCluster({
+  source,
+  cluster,
+  revision,
+  signal,
+  onProgress,
+}: UndeleteOptions): Promise<readonly string[]> {
   const read = { signal, onProgress };
-  const sources = [source, ...(cluster === undefined || source.kind === "cluster" ? [] : [cluster])];
+  const sources = [
+    source,
+    ...(cluster === undefined || (source.kind === "cluster" && revision === undefined) ? [] : [cluster]),
+  ];
   const roots = await rootsOfStates(
     sources.map((each) => ({ source: each })),
     read,

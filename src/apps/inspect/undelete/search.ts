@@ -1,5 +1,6 @@
 /** Reads as much of a source's history as is needed to find a deletion, or to cover a given revision. */
 import { equalBytes } from "../../../base/bytes.ts";
+import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import { ToolError } from "../../../base/errors/tool-error.ts";
 import { rawText } from "../../../base/text/raw-text.ts";
 import { terminalText } from "../../../base/text/terminal-text.ts";
@@ -108,50 +109,61 @@ export async function searchHistory(options: SearchOptions): Promise<Search> {
   const isReadable =
     revision === undefined ||
     (await undefinedOnError("Compacted", source.count(spans[0]!, { revision, signal }))) !== undefined;
-  for (let end: number | undefined = newestRevision; ;) {
-    // The caller has looked outside the roots in the newest period.
-    const isUnsearched = options.isGuessed && end !== newestRevision;
-    const former = isUnsearched ? await formerRoots(source, roots, { ...read, revision: end }) : [];
-    end = await reader.readPeriod(end);
-    const deletions = new Deletions(await reader.timeline(revision === undefined));
-    if (options.isGuessed)
-      former.push(
-        ...rootsAmong(
-          deletions.timeline.lifetimes.map(({ key }) => key),
-          roots,
-        ),
-      );
-    if (former.length > 0) throw severalClusters([roots[0]!, ...former]);
-    if (revision === undefined) {
-      const found = withOverlaps(findDeletion(deletions, target), deletions);
-      const listed = withOthers(found, deletions, uncovered(choicesOf(found), target, names));
-      const discarded = deletions.timeline.periods.length > 1 ? ((await source.discarded?.()) ?? []) : [];
-      // Whoever gives --from has chosen that source, with its gaps.
-      const finding = isOwnHistory
-        ? withGaps(listed, deletions.timeline, discarded)
-        : cluster
-          ? withUnseenEnd(listed, discarded)
-          : listed;
-      rejectEncryptedContainer(finding, deletions);
-      if (end === undefined || !(finding.needsEarlier || (await mayContinue(finding, deletions, source))))
-        return result(withDiscards(finding, discarded), deletions);
-    } else if (!isReadable) return result({ outcome: "compacted", needsEarlier: false }, deletions);
-    else if (revision < deletions.timeline.periods.at(-1)!.from) end = revision;
-    else {
+  /** Returns undefined if the periods so far do not reach the given revision. */
+  const findingOf = async (deletions: Deletions): Promise<Finding | undefined> => {
+    const { timeline } = deletions;
+    if (!isReadable) return { outcome: "compacted", needsEarlier: false };
+    if (revision !== undefined) {
+      if (revision < timeline.periods.at(-1)!.from) return undefined;
       const choice = choiceAt(deletions, targetAt(deletions, target, revision), revision);
-      const found = { outcome: "found", choice, warnings: [], needsEarlier: false } as const;
-      // What a Namespace or definition had lost before the revision is counted too.
-      if (
-        end !== undefined &&
-        [...choice.members.lifetimes].some(isContainer) &&
-        (await mayContinue(found, deletions, source))
-      )
-        continue;
       const warnings = uncovered([choice], target, names)
-        .filter((each) => !existsNow(deletions.timeline, each))
+        .filter((each) => !existsNow(timeline, each))
         .map((each) => `no object matches ${selectionText(each.selection)} at revision ${revision}`);
-      return result({ ...found, warnings }, deletions);
+      return { outcome: "found", choice, warnings, needsEarlier: false };
     }
+    const found = withOverlaps(findDeletion(deletions, target), deletions);
+    const listed = withOthers(found, deletions, uncovered(choicesOf(found), target, names));
+    const discarded = timeline.periods.length > 1 ? ((await source.discarded?.()) ?? []) : [];
+    // Whoever gives --from has chosen that source, with its gaps.
+    const finding = isOwnHistory
+      ? withGaps(listed, timeline, discarded)
+      : cluster
+        ? withUnseenEnd(listed, discarded)
+        : listed;
+    rejectEncryptedContainer(finding, deletions);
+    return withDiscards(finding, discarded);
+  };
+  /** The result so far, if it needs no older period for certain. */
+  let enough: Search | undefined;
+  for (let end: number | undefined = newestRevision; ;) {
+    const former: string[] = [];
+    try {
+      // The caller has looked outside the roots in the newest period.
+      if (options.isGuessed && end !== newestRevision)
+        former.push(...(await formerRoots(source, roots, { ...read, revision: end })));
+      end = await reader.readPeriod(end);
+    } catch (error) {
+      // A faulty backup must not block what the cluster's own history can undo.
+      if (enough === undefined || signal?.aborted || !("warnings" in enough.finding)) throw error;
+      const warnings = [...enough.finding.warnings, `earlier deletions are not seen: ${reasonOf(error)}`];
+      return { ...enough, finding: { ...enough.finding, warnings } };
+    }
+    const deletions = new Deletions(await reader.timeline(revision === undefined));
+    const keys = deletions.timeline.lifetimes.map(({ key }) => key);
+    if (options.isGuessed) former.push(...rootsAmong(keys, roots));
+    if (former.length > 0) throw severalClusters([roots[0]!, ...former]);
+    const finding = await findingOf(deletions);
+    if (finding === undefined) {
+      end = revision!;
+      continue;
+    }
+    // From a given revision, only what a Namespace or definition had lost before it is left to count.
+    const isOpen =
+      revision === undefined || choicesOf(finding).some(({ members }) => [...members.lifetimes].some(isContainer));
+    const search = result(finding, deletions);
+    if (end === undefined || !(finding.needsEarlier || (isOpen && (await mayContinue(finding, deletions, source)))))
+      return search;
+    enough = finding.needsEarlier ? undefined : search;
   }
 }
 

@@ -171,6 +171,11 @@ const CASES: Record<string, [Values, Values, RegExp?]> = {
   "an object with an encrypted namesake of its owner": [CHILD, { "secrets/shop/web": ENCRYPTED }, /is missing/],
   "a damaged frame": [{ "pods/shop/a": compressed("{}").subarray(0, -1) }, {}, /could break listing pods .*checksum/],
   "a damaged frame under a key that is no object's": [{ other: frame(7) }, {}, /unknown prefix/],
+  "an object under another namespace's key": [
+    { "configmaps/shop/a": jsonValue("ConfigMap/a", { namespace: "bar" }) },
+    {},
+    /of the namespace bar/,
+  ],
   "a damaged value": [{ "pods/shop/a": "k8s\0\n\x7f" }, {}, /could break listing pods/],
 };
 for (const [name, [deleted, live, reason]] of Object.entries(CASES)) {
