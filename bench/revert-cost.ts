@@ -44,7 +44,7 @@ await withLargeCluster({ objects, bytes: Number(values.bytes), namespaceOf }, as
   const path = join(folder, "plan");
   const args = ["revert", "-A", `--rev=${revision}`, "--delete-new", "--yes", ...flags];
   const times: number[] = [];
-  const watcher = await client.watch(`/registry/${LEASE}`);
+  const watcher = client.watch(`/registry/${LEASE}`);
   const watching = (async () => {
     for await (const _ of watcher) times.push(performance.now());
   })();

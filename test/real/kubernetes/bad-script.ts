@@ -27,7 +27,7 @@ const MISTAKES: readonly ((id: string, n: number) => string[])[] = [
 
 export function badScript(seed: number, ids: readonly string[]): string[][] {
   const random = new SeededRandom(seed);
-  const pick = <T>(items: readonly T[]): T => items[random.u32() % items.length]!;
+  const pick = <T>(items: readonly T[]): T => items[random.integer(items.length)]!;
   return Array.from({ length: STEPS }, (_, n) => {
     const id = pick(ids);
     return pick(MISTAKES)(id, n).map((line) => [`--namespace=${id}`, ...line.split(" ")]);

@@ -131,7 +131,7 @@ class Checker {
   readonly #byKey: ReadonlyMap<string, Step>;
   readonly #byUid: ReadonlyMap<string, Step>;
   readonly #liveByUid: ReadonlyMap<string, StoredObject>;
-  /** The live and wanted objects by name. An owner reference has no key. */
+  /** The live and wanted objects by namespace and name. An owner reference has no key. */
   readonly #byName: ReadonlyMap<string, readonly StoredObject[]>;
   /** By control plane and allocation: the live holder, or the wanted one that was given it. */
   readonly #holders = new Map<string, StoredObject>();
@@ -147,7 +147,7 @@ class Checker {
     this.#byKey = new Map(steps.map((step) => [step.wanted.object.key, step]));
     this.#byUid = new Map(steps.map((step) => [step.wanted.object.uid, step]));
     this.#liveByUid = new Map(live.objects.values().map((object) => [object.uid, object]));
-    this.#byName = Map.groupBy(objects, ({ path }) => path!.name);
+    this.#byName = Map.groupBy(objects, ({ path }) => `${path!.namespace ?? ""}/${path!.name}`);
     this.#aggregators = Map.groupBy(
       objects.filter((each) => each.path!.resource === API_SERVICES && !isGenerated(each)),
       ({ path }) => afterDot(path!.name),
@@ -332,7 +332,9 @@ class Checker {
 
   #findOwner(object: StoredObject, owner: Owner): string | Objection {
     const name = `owner ${owner.kind} ${owner.name} (UID ${owner.uid})`;
-    const namesakes = this.#byName.get(owner.name)?.filter((each) => mayOwn(each, object, owner)) ?? [];
+    const namesakes = ["", object.path?.namespace]
+      .flatMap((namespace) => this.#byName.get(`${namespace}/${owner.name}`) ?? [])
+      .filter((each) => mayOwn(each, object, owner));
     const isLiveOwner = (each: StoredObject): boolean =>
       this.#live.objects.get(each.key) === each && textAt(documentOf(each), "kind") === owner.kind;
     const [step, live] = [this.#byUid.get(owner.uid), this.#liveByUid.get(owner.uid) ?? namesakes.find(isLiveOwner)];
@@ -415,11 +417,7 @@ function checkValue(object: StoredObject): Objection | undefined {
     : undefined;
 }
 
-/** True if the key of an object with the owner's name fits the owner's kind and the dependent's place. */
+/** True if the key of an object with the owner's name fits the owner's kind and the dependent's control plane. */
 function mayOwn({ path }: StoredObject, { path: place }: StoredObject, { kind }: Owner): boolean {
-  return (
-    mayHaveKind(path!, kind) &&
-    [undefined, place?.namespace].includes(path!.namespace) &&
-    rootsOfCluster(path!.root).includes(place?.root ?? "")
-  );
+  return mayHaveKind(path!, kind) && rootsOfCluster(path!.root).includes(place?.root ?? "");
 }

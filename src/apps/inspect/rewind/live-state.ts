@@ -8,7 +8,7 @@ import type { Source } from "../source/source.ts";
 import type { LiveState } from "./checks.ts";
 import { dropsVersion, objectsPrefixOf } from "./definitions.ts";
 import { portRecordKeyOf } from "./node-ports.ts";
-import { copyOf, type ObjectsOptions, readObjects } from "./read-keys.ts";
+import { copyOf, readObjects, SINGLE_READS_MAX } from "./read-keys.ts";
 import { ALLOCATIONS, containersOf, type StoredObject, storedObject } from "./stored-object.ts";
 import { claimKeyOf, volumeKeyOf } from "./volumes.ts";
 import type { Wanted } from "./wanted.ts";
@@ -22,20 +22,19 @@ export interface LiveOptions extends Omit<ScanOptions, "revision"> {
 /** Reads the newest revision of a cluster, and lists its keys at most once. */
 export class LiveReader {
   readonly cluster: Source;
-  readonly #options: LiveOptions;
+  readonly options: LiveOptions;
   readonly #keys = new Map<string, string[]>();
 
   constructor(cluster: Source, { roots, signal, onProgress }: LiveOptions) {
     this.cluster = cluster;
-    this.#options = { roots, signal, onProgress };
+    this.options = { roots, signal, onProgress };
   }
 
-  get options(): ObjectsOptions {
-    return { ...this.#options, spans: [ALL_KEYS] };
-  }
-
-  objects(keys: Iterable<string>): Promise<Map<string, StoredObject>> {
-    return readObjects(this.cluster, [...keys], this.options);
+  async objects(keys: Iterable<string>): Promise<Map<string, StoredObject>> {
+    const all = [...keys];
+    // A range between keys that the user may read can contain others.
+    const spans = all.length > SINGLE_READS_MAX ? (await this.cluster.view(ALL_KEYS, this.options)).spans : [ALL_KEYS];
+    return await readObjects(this.cluster, all, { ...this.options, spans });
   }
 
   /** Returns the keys of these objects' control planes, as far as the user may read them. */
@@ -43,9 +42,9 @@ export class LiveReader {
     const roots = [...new Set(objects.flatMap(({ path }) => (path ? rootsOfCluster(path.root)[0]! : [])))];
     for (const root of roots.filter((each) => !this.#keys.has(each))) {
       const keys: string[] = [];
-      const { spans } = await this.cluster.view(ALL_KEYS, this.#options);
+      const { spans } = await this.cluster.view(ALL_KEYS, this.options);
       const readable = rootsOfCluster(root).flatMap((each) => coveredParts(prefixSpan(each), spans));
-      for await (const { key } of scan(this.cluster, readable, { ...this.#options, keysOnly: true }))
+      for await (const { key } of scan(this.cluster, readable, { ...this.options, keysOnly: true }))
         keys.push(rawText(key));
       this.#keys.set(root, keys);
     }
@@ -71,17 +70,17 @@ export class LiveReader {
     let reservesAddresses = true;
     for (const [key, [service]] of Map.groupBy(services, portRecordKeyOf)) {
       const ranges = prefixSpan(`${service!.path!.root}servicecidrs/`);
-      if (!(await undefinedOnError("PermissionDenied", this.cluster.count(ranges, this.#options))))
+      if (!(await undefinedOnError("PermissionDenied", this.cluster.count(ranges, this.options))))
         reservesAddresses = false;
-      const entry = await undefinedOnError("PermissionDenied", readKey(this.cluster, rawBytes(key), this.#options));
-      if (entry !== undefined) objects.set(key, storedObject(entry, this.#options.roots));
+      const entry = await undefinedOnError("PermissionDenied", readKey(this.cluster, rawBytes(key), this.options));
+      if (entry !== undefined) objects.set(key, storedObject(entry, this.options.roots));
     }
     return { objects, holders, reservesAddresses, encryptions: await this.#encryptions(planned) };
   }
 
   async #under(prefixes: readonly string[]): Promise<StoredObject[]> {
-    const entries = scan(this.cluster, [...new Set(prefixes)].map(prefixSpan), this.#options);
-    return await Array.fromAsync(entries, (entry) => storedObject(copyOf(entry), this.#options.roots));
+    const entries = scan(this.cluster, [...new Set(prefixes)].map(prefixSpan), this.options);
+    return await Array.fromAsync(entries, (entry) => storedObject(copyOf(entry), this.options.roots));
   }
 
   /**
@@ -97,7 +96,7 @@ export class LiveReader {
     }
     if (names.size === 0) return [];
     return (await this.keysAround(objects)).filter((key) => {
-      const path = parseObjectKey(key, this.#options.roots);
+      const path = parseObjectKey(key, this.options.roots);
       return path !== undefined && names.has(`${path.namespace ?? ""}/${path.name}`);
     });
   }
@@ -108,7 +107,7 @@ export class LiveReader {
       const isClear = group.every(({ encryption }) => encryption === undefined);
       // One clear value shows all that a plan of clear values needs to know.
       for (const limit of isClear ? [1, 0] : [0]) {
-        for await (const entry of scan(this.cluster, [prefixSpan(prefix)], { ...this.#options, limit }))
+        for await (const entry of scan(this.cluster, [prefixSpan(prefix)], { ...this.options, limit }))
           used.add(prefix, entry);
         if (used.storesClear(group[0]!.path!)) break;
       }

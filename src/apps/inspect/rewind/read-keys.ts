@@ -12,7 +12,7 @@ const PLAN_BYTES_MAX = 1 << 30;
 
 const RANGES_MAX = 2000;
 /** A range also transfers the keys between the wanted ones, so up to this many keys are read one by one. */
-const SINGLE_READS_MAX = 10_000;
+export const SINGLE_READS_MAX = 10_000;
 const CONCURRENT_READS = 8;
 
 export interface KeysOptions extends ReadOptions {

@@ -28,6 +28,11 @@ export function unmarked(object: Document): Document {
   return merged(without(result, ["status", "conditions"]), { spec: { finalizers }, status: { phase: "Active" } });
 }
 
+/** At the end of its pass, the namespace controller removes its finalizer even from a Namespace that is active. */
+export function hasNamespaceFinalizer(namespace: Document | undefined): boolean {
+  return listAt(namespace, "spec", "finalizers").includes(NAMESPACE_FINALIZER);
+}
+
 /** Lets a claim get a new volume. Kubernetes neither binds nor provisions one that names a missing volume. */
 export function unbound(claim: Document): Document {
   const paths = [

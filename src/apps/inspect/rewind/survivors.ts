@@ -52,7 +52,7 @@ export async function withSurvivors(
   return [
     ...asked.map((each) => ({
       ...each,
-      cancels: isMarked(each.object),
+      cancels: each.cancels || isMarked(each.object),
       isOwner: owners.has(each.object.uid) || each.isOwner,
       veto: each.veto ?? vetoes.get(each.object.key),
     })),

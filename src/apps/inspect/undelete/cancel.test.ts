@@ -135,6 +135,19 @@ test("what the namespace controller takes after the cancellation is written when
   assert.deepEqual((await read(SHOP)).spec.finalizers, ["kubernetes"]);
 });
 
+test("an undelete that died in its pause is repeated, after the namespace controller has finished its pass", async () => {
+  const namespace = (finalizers: string[]): string => jsonValue("Namespace/shop", {}, { spec: { finalizers } });
+  await put({ ...OWNERS, [SHOP]: namespace(["kubernetes"]) });
+  await mark(SHOP);
+  await remove(DB);
+  await assert.rejects(applyPlan(client, await plan(), { onWait: () => assert.fail("killed") }), /killed/);
+  await remove(SET);
+  await put({ [SHOP]: namespace([]) });
+  await apply(await plan());
+  assert.deepEqual(await states(SHOP, DB, SET), ["live", "live", "live"]);
+  assert.deepEqual((await read(SHOP)).spec.finalizers, ["kubernetes"]);
+});
+
 test("a namespace that goes between the plan and the write comes back", async () => {
   await put(OWNERS);
   await mark(SHOP);

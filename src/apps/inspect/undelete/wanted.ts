@@ -9,7 +9,8 @@ import { isSuccessor } from "../rewind/effects.ts";
 import { type Plan, planWanted } from "../rewind/plan.ts";
 import { omissionReason, PRESENT_REASON } from "../rewind/present.ts";
 import { copyOf, readKeys, readObjects } from "../rewind/read-keys.ts";
-import { isContainer, isIrreplaceable } from "../rewind/resources.ts";
+import { isContainer, isIrreplaceable, NAMESPACES } from "../rewind/resources.ts";
+import { hasNamespaceFinalizer } from "../rewind/revival.ts";
 import { documentOf, type StoredObject, storedObject } from "../rewind/stored-object.ts";
 import { isWritten, type Wanted } from "../rewind/wanted.ts";
 import type { Source } from "../source/source.ts";
@@ -73,6 +74,8 @@ export async function planItems(options: ItemOptions, search: Search, choice: Ch
     revision,
   );
   const marked = unlisted.filter((each) => {
+    // An interrupted undelete has taken the mark off, and the namespace controller has finished its pass.
+    if (!each.isTerminating) return before.has(each.key) && hasNamespaceFinalizer(documentOf(before.get(each.key)!));
     if (!before.get(each.key)?.isTerminating) return true;
     if (isContainer(each))
       warnings.push(
@@ -82,12 +85,20 @@ export async function planItems(options: ItemOptions, search: Search, choice: Ch
   });
 
   const objects = [...deleted.values(), ...marked.map((each) => ({ ...each, isTerminating: false }))];
+  const cancelled = new Set(marked.map(({ key }) => key));
   const skipOf = omissionsOf(objects, choice, members);
   const isOwner = ownershipOf(search.lifetimes);
   const wanted = objects.map((object): Wanted => {
     const member = members.get(object.key);
     const veto = deleted.has(object.key) ? vetoOf(object) : undefined;
-    return { object, goal: "exists", skip: skipOf(object), veto, isOwner: member && isOwner(member) };
+    return {
+      object,
+      goal: "exists",
+      skip: skipOf(object),
+      veto,
+      cancels: cancelled.has(object.key),
+      isOwner: member && isOwner(member),
+    };
   });
   // Where history lacks the deletion, a user may have removed the reference.
   const owners = objects.filter(({ key }) => members.get(key)?.isObserved && !live.has(key));
@@ -208,7 +219,8 @@ async function readExisting(
     if (!covered.has(key) && hasLabels && scope.matches(entry) !== true) existing.delete(key);
     else {
       const object = storedObject(copyOf(entry), roots);
-      if (object.isTerminating) terminating.push(object);
+      const isFinalized = object.path?.resource === NAMESPACES && !hasNamespaceFinalizer(documentOf(object));
+      if (object.isTerminating || isFinalized) terminating.push(object);
     }
   });
   return { existing, terminating: terminating.sort((a, b) => (a.key < b.key ? -1 : 1)) };
