@@ -63,7 +63,8 @@ export class WantedState {
   #skipReason({ earlier, live }: Difference): string | undefined {
     const object = earlier ?? live!;
     const { path } = object;
-    const never = skipReason(object);
+    const isEvent = path?.resource === "events";
+    const never = skipReason(isEvent && this.#rules.isAsked(path) ? { ...object, path: undefined } : object);
     if (path === undefined) return earlier === undefined && !this.#rules.deletesNew ? CREATED_SINCE : never;
     const isAutomatic = [earlier, live].every((each) => each === undefined || isGenerated(each));
     if (

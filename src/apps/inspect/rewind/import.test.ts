@@ -175,7 +175,8 @@ test("a control plane is copied whole to a free prefix, and checked like a rever
   const checked = await plan(text);
   assert.deepEqual(checked.counts, { add: 0, change: 0, delete: 0, skip: 4, refuse: 1, unchanged: 1 });
   await assert.rejects(applyImport(client, checked), /1 key\(s\) are refused/);
-  assert.equal((await plan(record("/registry/leases/shop/a", values["leases/shop/a"]))).counts.add, 1);
+  for (const key of ["leases/shop/a", "events/shop/a"] as const)
+    assert.equal((await plan(record(`/registry/${key}`, values[key]))).counts.add, 1);
 });
 
 test("an export decodes a compressed object, and an import refuses one that cannot be read", async () => {
