@@ -141,7 +141,8 @@ class Checker {
   readonly #undecided = new Set<Step>();
 
   constructor(steps: readonly Step[], live: LiveState, options: CheckOptions) {
-    const objects = [...live.objects.values(), ...steps.map(({ wanted }) => wanted.object)].filter(({ path }) => path);
+    const planned = steps.flatMap(({ wanted }) => (wanted.skip === undefined ? wanted.object : []));
+    const objects = [...live.objects.values(), ...planned].filter(({ path }) => path);
     this.#live = live;
     this.#options = options;
     this.#byKey = new Map(steps.map((step) => [step.wanted.object.key, step]));

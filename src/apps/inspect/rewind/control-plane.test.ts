@@ -233,6 +233,25 @@ test("the node ports of a restored Service are reserved in the API server's reco
   assert.equal((await read(record)).data, Uint8Array.of(2, 1).toBase64());
 });
 
+test("a definition comes back with its objects, and without the APIService that Kubernetes made for it", async () => {
+  const labels = { "kube-aggregator.kubernetes.io/automanaged": "true" };
+  const objects = {
+    "apiextensions.k8s.io/customresourcedefinitions/cakes.example.com": jsonValue(
+      "CustomResourceDefinition/cakes.example.com",
+    ),
+    "example.com/cakes/shop/a": jsonValue("Cake/a"),
+    "apiregistration.k8s.io/apiservices/v1.example.com": jsonValue("APIService/v1.example.com", { labels }),
+  };
+  const revision = await saved(objects);
+  await remove(...Object.keys(objects));
+  assert.deepEqual(
+    writes(await plan(revision)),
+    Object.keys(objects)
+      .slice(0, 2)
+      .map((key) => `add ${key}`),
+  );
+});
+
 test("no object is left in a version that its definition lacks", async () => {
   const [key, old] = ["apiextensions.k8s.io/customresourcedefinitions/cakes.example.com", "example.com/cakes/shop/old"];
   const stored = (version: string, ...names: string[]): Record<string, string> => {
