@@ -124,7 +124,7 @@ test("undelete finds a key that a restore discarded, without asking, and tells i
   for (const { outcome, revision, items, warnings } of [discarded, given])
     assert.deepEqual(
       [outcome, revision, items.map(({ action }) => action), warnings],
-      ["found", 3, ["restore"], [warning]],
+      ["found", 3, ["add"], [warning]],
     );
   assert.equal(mistyped.outcome, "nothing");
 });
@@ -199,6 +199,25 @@ test("undelete searches the backup for a listed namespace, and for one that was 
   await client.put("/registry/configmaps/shop/new", jsonValue("ConfigMap/new"));
   await client.delete("/registry/configmaps/shop/new");
   assert.deepEqual(await readings("shop"), ["shop/new", "shop/old"]);
+});
+
+test("undelete finds in the backup what a namespace lost before the compaction", async () => {
+  const keys = ["configmaps/cafe/a", "configmaps/cafe/b", "secrets/cafe/a", "namespaces/cafe"];
+  for (const key of keys) await client.put(`/registry/${key}`, jsonValue(`Object/${key.replaceAll("/", "-")}`));
+  for (const folder of ["configmaps", "secrets"]) await client.delete({ prefix: `/registry/${folder}/cafe/` });
+  for (const _ of keys) await client.put("/other", "");
+  const { revision } = (await client.delete("/registry/namespaces/cafe")).header;
+  const selection = { objects: { namespaces: ["cafe"] } };
+  const readings = (): Promise<number[]> =>
+    backed({}, async (source) =>
+      (await planUndelete({ source, cluster: new ClusterSource(client), selection })).readings.map(
+        ({ count }) => count,
+      ),
+    );
+  await untilArchived(url, revision);
+  assert.deepEqual(await readings(), [1, 4]);
+  await client.compact(revision - 2);
+  assert.deepEqual(await readings(), [1, 4]);
 });
 
 test("undelete asks before it restores from a backup that ends before the deletion", async () => {
