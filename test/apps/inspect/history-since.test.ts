@@ -218,3 +218,22 @@ test("once the cluster is down, history, diff and the console read the backup, a
     assert.match((await callConsole(running.url, "change", { key, revision, depth: 1 })).after!.text, /name: admin/);
   });
 });
+
+test("without a backup, --at reads the last renewal that was written before it, if Leases were renewed then", async () => {
+  await withoutBackup(async (endpoint) => {
+    await using other = new EtcdClient({ endpoints: endpoint });
+    const startMs = Date.now() - 600_000;
+    await put("namespaces/shop", jsonValue("Namespace/shop"), other);
+    for (let seconds = 0; seconds <= 10; seconds += 2) {
+      await put(LEASE, lease("a", startMs + seconds * 1000), other);
+      await other.put("/config", `after ${seconds}`);
+    }
+    const at = (seconds: number): string => `--at ${new Date(startMs + seconds * 1000).toISOString()}`;
+    // The renewal of second 8 may have been written after second 9. That of second 6 was not.
+    const output = await etcdctl(`revert /config ${at(9)} --yes`, { endpoint });
+    assert.ok(output.includes(`the state of ${new Date(startMs + 6000).toISOString()}`), output);
+    assert.equal((await other.get("/config"))?.value, "after 4");
+    for (const seconds of [-5, 60])
+      assert.match(await etcdctl(`revert /config ${at(seconds)} --yes`, { endpoint, code: 1 }), /records no times/);
+  });
+});

@@ -13,7 +13,7 @@ import { historyLimit } from "../source/history-limit.ts";
 import { progressCounter, type ScanOptions } from "../source/scan.ts";
 import type { ReplayVisitor, Source, WindowTimes } from "../source/source.ts";
 import { ChangeDescriber, type ListedChange } from "./describe-change.ts";
-import { revisionBefore } from "./lease-start.ts";
+import { renewalBefore } from "./lease-start.ts";
 import { type Gap, replayRange } from "./replay-range.ts";
 
 export interface ChangeQuery extends ScanOptions {
@@ -85,7 +85,7 @@ export async function listChanges(source: Source, query: ChangeQuery): Promise<C
   const undated = Math.min(revision, times?.stamps[0]?.revision ?? revision);
   if (undated >= FIRST_WRITE)
     for (const root of roots)
-      before ??= await revisionBefore(source, { root, timeMs: sinceMs }, { revision: undated, signal });
+      before ??= (await renewalBefore(source, { root, timeMs: sinceMs }, { revision: undated, signal }))?.revision;
   const from = Math.max(FIRST_WRITE, (before ?? 0) + 1);
   // A restore raises the revision, and those that it skips never existed.
   const gaps = (await replayRange(source, view.spans, { from, revision, signal }, visit)).filter(

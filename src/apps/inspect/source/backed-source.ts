@@ -8,7 +8,8 @@ import { reasonOf } from "../../../base/errors/failure-reason.ts";
 import { ToolError } from "../../../base/errors/tool-error.ts";
 import { EtcdError } from "../../../client/errors.ts";
 import type { ToolEnvironment } from "../../../etcd/disk/tool-environment.ts";
-import { revisionBefore } from "../changes/lease-start.ts";
+import { momentText } from "../../../recovery/backup/moment.ts";
+import { renewalBefore } from "../changes/lease-start.ts";
 import { kubernetesRoots } from "../kubernetes-roots.ts";
 import type { ClusterBackup, ClusterBackupOptions } from "./cluster-backup.ts";
 import type { ClusterSource } from "./cluster-source.ts";
@@ -48,6 +49,9 @@ interface Lookup {
   /** Where the cluster backs up to, if the user gave another URL. */
   readonly ownUrl?: string | undefined;
 }
+
+/** The Leases stand for a time only if they were being renewed then. An API server renews its own every 10 s. */
+const RENEWAL_AGE_MS_MAX = 30_000;
 
 export class BackedSource implements Source {
   readonly kind = "cluster";
@@ -138,18 +142,22 @@ export class BackedSource implements Source {
     return (await this.#find()).backup?.discarded() ?? [];
   }
 
-  /** Returns the cluster's revision at a time, in Unix milliseconds. Rejects with ToolError if no backup tells it. */
+  /**
+   * Returns the cluster's revision at a time, in Unix milliseconds. Without a backup, that is the last one before it
+   * that Kubernetes' Leases can date. Rejects with ToolError if neither tells it.
+   */
   async revisionAt(timeMs: number): Promise<number> {
     const lookup = await this.#find();
     if (lookup.backup !== undefined) return lookup.backup.revisionAt(timeMs);
-    const [root] = await kubernetesRoots(this.#cluster);
-    const revision = await revisionBefore(this.#cluster, { root: root!, timeMs }, {});
-    const dated =
-      revision === undefined
-        ? ""
-        : ` Kubernetes' Leases show that --rev=${revision} is at least 10 s before that time.`;
+    for (const root of await kubernetesRoots(this.#cluster)) {
+      const renewal = await renewalBefore(this.#cluster, { root, timeMs }, {});
+      if (renewal === undefined || timeMs - renewal.renewedMs > RENEWAL_AGE_MS_MAX) continue;
+      const state = `revision ${renewal.revision}, the state of ${momentText(renewal.renewedMs)}`;
+      this.#warn(`only a backup has exact times, so this reads the last renewal of a Lease before that time: ${state}`);
+      return renewal.revision;
+    }
     throw new ToolError("a cluster records no times, only its backup does").withHint(
-      (obstacleHint(lookup) ?? "give a backup URL with --from, or a revision with --rev.") + dated,
+      obstacleHint(lookup) ?? "give a backup URL with --from, or a revision with --rev.",
     );
   }
 
@@ -196,21 +204,23 @@ export class BackedSource implements Source {
     return backup.source(revision);
   }
 
+  #warn(text: string): void {
+    this.warnings.push(text);
+    this.#options.onWarning?.(text);
+  }
+
   #find(): Promise<Lookup> {
     this.#lookup ??= this.#look();
     return this.#lookup;
   }
 
   async #look(): Promise<Lookup> {
-    const { environment, findBackup, url: given, onWarning } = this.#options;
+    const { environment, findBackup, url: given } = this.#options;
     const reported = await findBackup();
     const url = given ?? reported?.url;
     if (url === undefined) return {};
     const { ClusterBackup, ForeignBackupError } = await import("./cluster-backup.ts");
-    const warn = (text: string): void => {
-      this.warnings.push(text);
-      onWarning?.(text);
-    };
+    const warn = (text: string): void => this.#warn(text);
     const options = { ...this.#options, url, history: reported?.history, isReported: !given, onWarning: warn };
     try {
       const backup = await ClusterBackup.open(environment, this.#cluster, options);
