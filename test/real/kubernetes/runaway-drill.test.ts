@@ -132,7 +132,14 @@ test("a resource that grows, and then one object that churns, stop nothing else"
   });
 
   await t.test("one large object is rewritten without end, and its CRD is deleted", async () => {
-    assert.equal(send("create", [widget("large", 0)]), "");
+    // If the deletions took long, the restriction has ended just below the quota, and their history is still there.
+    // Only the next restriction compacts it.
+    await eventually("a large object is admitted", () => {
+      const errors = send("create", [widget("large", 0)]);
+      if (errors !== "") assert.match(errors, NAMED);
+      return errors === "";
+    });
+    await assertAdmitted();
     const batch = (round: number) => Array.from({ length: BATCH }, (_, i) => widget("large", 1 + round * BATCH + i));
     // On a slow machine the history may expire before doctor looks.
     await eventually("doctor names the churn", () => {
