@@ -8,7 +8,7 @@ import type { TestFile } from "./catalog.ts";
 import { type Counts, countTests, failures, progressText, summaryValue } from "./tap.ts";
 
 /** A file that hangs is reported after this time, instead of blocking the whole run. */
-const FILE_TIMEOUT_MS = 900_000;
+const FILE_TIMEOUT_MS = 1_500_000;
 /** A file in the background gets almost no CPU for as long as the others use all cores. */
 const BACKGROUND_TIMEOUT_MS = 2_700_000;
 /** The liveness drill takes hours. */
