@@ -56,6 +56,7 @@ export async function applyPlan(client: EtcdClient, plan: Plan, options: ApplyOp
     { refused: plan.items.filter(({ action }) => action === "refuse").length, pauses: plan.pauses },
     options,
   );
+  await requirePermitted(writer, plan);
   if (written.length > 0) await writer.requireFit(written.map(writeOf).reduce(largerWrite));
   return await writer.run(written.length, () => writePlan(writer, plan, { ...options, client }));
 }
@@ -71,6 +72,11 @@ export function requireWritable(
     );
   const blocked = pauses.find(({ obstacle }) => obstacle !== undefined);
   if (blocked !== undefined) throw new ToolError(`${pauseText(blocked)}; nothing was written`).withHint(STOP_HINT);
+}
+
+/** A user who may not write the plan must not stop the controllers for nothing. */
+export async function requirePermitted(writer: Writer, { items, pauses }: Plan): Promise<void> {
+  if (pauses.length > 0) await writer.requirePermitted(items.filter(isWritten).map(({ key }) => key));
 }
 
 export function writeOf({ key, before, after }: PlanItem): Write {

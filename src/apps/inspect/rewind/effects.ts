@@ -4,7 +4,7 @@ import { type Document, textAt, valueAt, without } from "../../kubernetes/docume
 import type { StoredValue } from "../../kubernetes/keyring.ts";
 import { decodeStored, haveSameContents } from "../../kubernetes/stored-value.ts";
 import { editedValue } from "./edit-object.ts";
-import { withoutBookkeeping, withPresent } from "./present.ts";
+import { isGenerated, withoutBookkeeping, withPresent } from "./present.ts";
 import { inNextGeneration, marked, unmarked } from "./revival.ts";
 import { documentOf, type StoredObject } from "./stored-object.ts";
 import type { Wanted } from "./wanted.ts";
@@ -33,6 +33,7 @@ export function effectOf(wanted: Wanted, live: StoredObject | undefined, deletes
   const { object, goal, isCopy } = wanted;
   if (goal === "absent") return live === undefined || live.isTerminating ? "keep" : "remove";
   if (live === undefined) return "create";
+  if (isPlaceholder(live, object) && goal === "exists") return "update";
   if (goal === "exists" || haveSameContents(live.entry, object.entry)) return "keep";
   if (isCopy || object.path === undefined || !object.isReadable || !live.isReadable) return "replace";
   const [earlier, now] = [documentOf(object)!, documentOf(live)!];
@@ -45,6 +46,11 @@ export function isSuccessor(live: StoredObject, object: StoredObject): boolean {
   if (live.uid === object.uid || !live.isReadable || !object.isReadable) return false;
   const createdAt = (each: StoredObject): string => textAt(documentOf(each), "metadata", "creationTimestamp");
   return object.path?.resource !== "pods" || createdAt(live) !== createdAt(object);
+}
+
+/** True if Kubernetes has put a blank object in the place of one that users had edited, such as a ServiceAccount. */
+export function isPlaceholder(live: StoredObject, object: StoredObject): boolean {
+  return isSuccessor(live, object) && isGenerated(live) && !isGenerated(object);
 }
 
 /** True if both Secrets have the same data. */

@@ -15,7 +15,7 @@ import { type ClusterSource, entryOf } from "../source/cluster-source.ts";
 import { progressCounter, type ScanOptions } from "../source/scan.ts";
 import type { ImportFile } from "../transfer/import-file.ts";
 import { recordEntry } from "../transfer/records.ts";
-import { type ApplyOptions, largerWrite, requireWritable, writeOf, writePlan } from "./apply.ts";
+import { type ApplyOptions, largerWrite, requirePermitted, requireWritable, writeOf, writePlan } from "./apply.ts";
 import { type Difference, WantedState } from "./differences.ts";
 import { itemsOf } from "./items.ts";
 import { type Plan, type PlanOptions, planWanted } from "./plan.ts";
@@ -146,6 +146,7 @@ export async function applyImport(
   const writer = new Writer(client);
   requireWritable({ refused: counts.refuse, pauses: plan.pauses }, options);
   if (largestWrite === undefined) return { written: 0, transactions: 0 };
+  await requirePermitted(writer, objects);
   await writer.requireFit(largestWrite);
   return await writer.run(counts.add + counts.change, async () => {
     await writePlan(writer, objects, { ...options, client });

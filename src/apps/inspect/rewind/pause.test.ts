@@ -6,9 +6,12 @@ import { undeleteStage } from "../../../../test/support/undelete-stage.ts";
 import { until } from "../../../../test/support/until.ts";
 import { LEASE, leaseValue, WaitingClock } from "../../../../test/support/waiting-clock.ts";
 import { timeoutError } from "../../../client/errors.ts";
+import { EtcdClient } from "../../../client/etcd-client.ts";
+import { ClusterSource } from "../source/cluster-source.ts";
 import { applyPlan } from "./apply.ts";
 import { HOLDER_PREFIX } from "./controller-lease.ts";
 import type { Plan } from "./plan.ts";
+import type { WriteResult } from "./writer.ts";
 
 const { client, put, remove, mark, read, plan } = await undeleteStage();
 beforeEach(() => put({ [LEASE]: leaseValue("leader"), "namespaces/kube-system": jsonValue("Namespace/kube-system") }));
@@ -170,4 +173,29 @@ test("a control plane that is gone altogether has no controllers to pause", asyn
   await remove(WEB);
   const { items, pauses } = await plan(WEB);
   assert.deepEqual([items.length, pauses], [1, []]);
+});
+
+test("the controllers are not paused for a user who may not write the plan, and the error names the key", async (t) => {
+  await loseWeb();
+  const { auth } = client;
+  for (const name of ["root", "ops"]) {
+    await auth.addUser(name, "secret");
+    await auth.addRole(name);
+    await auth.grantRole(name, name);
+  }
+  await auth.grantPermission("ops", "read", { prefix: "" });
+  await auth.grantPermission("ops", "readwrite", { prefix: "/registry/leases/" });
+  await auth.enable();
+  const as = (username: string): EtcdClient =>
+    new EtcdClient({ endpoints: client.endpoints, auth: { username, password: "secret" } });
+  const [root, ops] = [as("root"), as("ops")];
+  t.after(() => root.auth.disable().then(() => Promise.all([root.close(), ops.close()])));
+  const before = await root.get(`/registry/${LEASE}`);
+  const cluster = new ClusterSource(ops);
+  const planned = await plan(WEB, { source: cluster, cluster });
+  const write = (): Promise<WriteResult> => applyPlan(ops, planned, { clock: new WaitingClock() });
+  await assert.rejects(write(), /you may not write \/registry\/deployments\/shop\/web/);
+  assert.equal((await root.get(`/registry/${LEASE}`))!.modRevision, before!.modRevision);
+  await root.auth.grantPermission("ops", "readwrite", { prefix: "/registry/deployments/" });
+  assert.equal((await write()).written, 1);
 });

@@ -40,7 +40,7 @@ export async function withSurvivors(
   });
   const known = new Set(asked.map(({ object }) => object.key));
   const others = survivors.filter((each) => !known.has(each.key) && !isDispensable(each));
-  const before = await earlier?.(others.filter(({ isTerminating }) => isTerminating).map(({ key }) => key));
+  const before = await earlier?.(others.filter((each) => each.isTerminating || hidesMark(each)).map(({ key }) => key));
   const endangered = others.filter(({ key }) => !before?.get(key)?.isTerminating);
   for (const { key } of endangered) known.add(key);
   // A claim brings its volume, whenever that was marked.
@@ -56,7 +56,12 @@ export async function withSurvivors(
       isOwner: owners.has(each.object.uid) || each.isOwner,
       veto: each.veto ?? vetoes.get(each.object.key),
     })),
-    ...[...endangered, ...volumes.values()].map(
+    // A mark that cannot be seen comes off only with the bytes from before the deletion.
+    ...endangered.filter(hidesMark).map((live): Wanted => {
+      const object = before?.get(live.key);
+      return { object: object?.entry.createRevision === live.entry.createRevision ? object : live, goal: "equal" };
+    }),
+    ...[...endangered.filter((each) => !hidesMark(each)), ...volumes.values()].map(
       (object): Wanted => ({
         object: { ...object, isTerminating: false },
         goal: "exists",
@@ -68,6 +73,10 @@ export async function withSurvivors(
       }),
     ),
   ];
+}
+
+function hidesMark({ encryption, isReadable }: StoredObject): boolean {
+  return encryption !== undefined && !isReadable;
 }
 
 function isDispensable(object: StoredObject): boolean {

@@ -10,8 +10,8 @@ export interface Wanted {
   /** The version to have. If the goal is `absent`, the version to delete. */
   readonly object: StoredObject;
   /**
-   * With `exists`, the key gets this version only if it is missing; a live object keeps its contents, and loses its
-   * deletion mark. With `equal`, it gets these contents in any case.
+   * With `exists`, the key gets this version only if it is missing; a live object keeps its contents, unless it is
+   * a placeholder (effects.ts), and loses its deletion mark. With `equal`, it gets these contents in any case.
    */
   readonly goal: "exists" | "equal" | "absent";
   /** Why the key is only listed. */

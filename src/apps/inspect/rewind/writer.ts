@@ -12,6 +12,7 @@ import type { EtcdClient } from "../../../client/etcd-client.ts";
 import { type Operation, op } from "../../../client/kv/operation.ts";
 import { type Condition, compare } from "../../../client/kv/transaction.ts";
 import { entryOf } from "../source/cluster-source.ts";
+import { undefinedOnError } from "../source/scan.ts";
 import type { Cancellable, Entry } from "../source/source.ts";
 
 export interface Write {
@@ -153,6 +154,21 @@ export class Writer implements WriteResult {
         "raise the members' --max-request-bytes, or leave the key out.",
       );
     }
+  }
+
+  /** Rejects with ToolError at the first key that the user may not write. It changes no key. */
+  async requirePermitted(keys: readonly Uint8Array[]): Promise<void> {
+    const probe = async (batch: readonly Sized[]): Promise<void> => {
+      const never = this.#client.txn().if(compare.modRevision(batch[0]!.key, "=", -1));
+      const sent = never.then(...batch.map(({ key }) => op.put(key, ""))).commit(this.#call);
+      if ((await undefinedOnError("PermissionDenied", sent)) !== undefined) return;
+      if (batch.length === 1)
+        throw new ToolError(`you may not write ${terminalText(batch[0]!.key)}`).withHint(
+          "use a user who may, or leave the key out.",
+        );
+      for (const each of batch) await probe([each]);
+    };
+    for (const batch of txnBatches(keys.map((key) => ({ key, value: undefined })))) await sendOrSplit(batch, probe);
   }
 
   /** Runs `work`, which performs the writes of a plan. On failure, the error says how many were completed. */

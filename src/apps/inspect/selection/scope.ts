@@ -91,7 +91,6 @@ export function objectScope(filter: ObjectFilter, layout: Layout): Scope {
     throw new ToolError(`${qualifiedName(outside)} are not in a namespace; select them without one`, ExitCode.BadArgs);
   const hasNamespace = nameTest(namespaces, filter.excludedNamespaces);
   const hasName = nameTest(filter.names, filter.excludedNames);
-  const includesClusterScoped = namespaces.length === 0 && (kinds !== undefined || !filter.excludedNamespaces?.length);
   const paths = kinds && new Set(kinds.map(({ path }) => path));
   const excludedPaths = new Set([...INTERNAL_PATHS, ...layout.excludedKinds.map(({ path }) => path)]);
   const ownRoots = rootsOfCluster(layout.root);
@@ -107,7 +106,7 @@ export function objectScope(filter: ObjectFilter, layout: Layout): Scope {
       const path = parsed.resourcePrefix.slice(parsed.root.length, -1);
       if (excludedPaths.has(path) || paths?.has(path) === false) return false;
       const namespace = path === "namespaces" ? (parsed.namespace ?? parsed.name) : parsed.namespace;
-      return namespace === undefined ? includesClusterScoped : hasNamespace(namespace);
+      return namespace === undefined ? namespaces.length === 0 : hasNamespace(namespace);
     },
     matches: labelTest(filter),
   };

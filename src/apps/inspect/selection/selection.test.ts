@@ -139,7 +139,7 @@ test("a namespace selects itself and its objects of any type, and exclusions win
   ]);
   assert.deepEqual(await selected({ names: ["shop"] }), ["clusterroles/shop", "namespaces/shop", "pods/other/shop"]);
   assert.deepEqual(await selected({ names: ["w*b*1", "d*db"] }), ["novelties/shop/web-1"]);
-  assert.deepEqual(await selected({ excludedNamespaces: ["shop*"] }), ["pods/other/shop"]);
+  assert.deepEqual(await selected({ excludedNamespaces: ["shop*"] }), ["clusterroles/shop", "pods/other/shop"]);
   assert.deepEqual(await selected({ excludedNamespaces: ["shop"], kinds: ["clusterrole"] }), ["clusterroles/shop"]);
   assert.deepEqual(await selected({ namespaces: ["shop"], excludedKinds: ["ns", "thing"], excludedNames: ["web*"] }), [
     "pods/shop/db",

@@ -143,22 +143,22 @@ export class BackedSource implements Source {
   }
 
   /**
-   * Returns the cluster's revision at a time, in Unix milliseconds. Without a backup, that is the last one before it
-   * that Kubernetes' Leases can date. Rejects with ToolError if neither tells it.
+   * Returns the cluster's revision at a time, in Unix milliseconds. If no backup has that time, it is the last one
+   * before it that Kubernetes' Leases can date. Rejects with ToolError if neither tells it.
    */
   async revisionAt(timeMs: number): Promise<number> {
     const lookup = await this.#find();
-    if (lookup.backup !== undefined) return lookup.backup.revisionAt(timeMs);
-    for (const root of await kubernetesRoots(this.#cluster)) {
-      const renewal = await renewalBefore(this.#cluster, { root, timeMs }, {});
-      if (renewal === undefined || timeMs - renewal.renewedMs > RENEWAL_AGE_MS_MAX) continue;
-      const state = `revision ${renewal.revision}, the state of ${momentText(renewal.renewedMs)}`;
-      this.#warn(`only a backup has exact times, so this reads the last renewal of a Lease before that time: ${state}`);
-      return renewal.revision;
+    try {
+      if (lookup.backup !== undefined) return await lookup.backup.revisionAt(timeMs);
+      throw new ToolError("a cluster records no times, only its backup does").withHint(
+        obstacleHint(lookup) ?? "give a backup URL with --from, or a revision with --rev.",
+      );
+    } catch (error) {
+      const isPast = timeMs <= this.#options.environment.clock.wallNow();
+      const revision = error instanceof ToolError && isPast ? await this.#revisionByLeases(timeMs) : undefined;
+      if (revision === undefined) throw error;
+      return revision;
     }
-    throw new ToolError("a cluster records no times, only its backup does").withHint(
-      obstacleHint(lookup) ?? "give a backup URL with --from, or a revision with --rev.",
-    );
   }
 
   async historyLimit(): Promise<HistoryLimit | undefined> {
@@ -202,6 +202,17 @@ export class BackedSource implements Source {
     const { backup, obstacle } = await this.#find();
     if (backup === undefined || obstacle !== undefined || (await backup.reach(revision)) !== revision) throw error;
     return backup.source(revision);
+  }
+
+  async #revisionByLeases(timeMs: number): Promise<number | undefined> {
+    for (const root of await kubernetesRoots(this.#cluster)) {
+      const renewal = await renewalBefore(this.#cluster, { root, timeMs }, {});
+      if (renewal === undefined || timeMs - renewal.renewedMs > RENEWAL_AGE_MS_MAX) continue;
+      const state = `revision ${renewal.revision}, the state of ${momentText(renewal.renewedMs)}`;
+      this.#warn(`no backup has that time, so this reads the last renewal of a Lease before it: ${state}`);
+      return renewal.revision;
+    }
+    return undefined;
   }
 
   #warn(text: string): void {

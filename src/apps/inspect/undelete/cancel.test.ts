@@ -219,3 +219,33 @@ test("a retained volume does not bring the namespace that went before it, but co
   assert.deepEqual(keysOf(await plan(VOLUME)), [VOLUME]);
   assert.deepEqual(keysOf(await plan()), [SHOP, CLAIM, VOLUME]);
 });
+
+const ACCOUNT = "serviceaccounts/shop/default";
+const BLANK_ACCOUNT = { [ACCOUNT]: jsonValue("ServiceAccount/default", { uid: "new" }) };
+for (const isDuringPause of [true, false]) {
+  test(`a ServiceAccount that Kubernetes creates again ${isDuringPause ? "in the pause" : "at once"} gets its settings back`, async () => {
+    await put({ [ACCOUNT]: jsonValue("ServiceAccount/default", {}, { automountServiceAccountToken: false }) });
+    if (isDuringPause) await mark(SHOP);
+    await remove(ACCOUNT);
+    if (isDuringPause) await apply(await plan(), () => put(BLANK_ACCOUNT));
+    else await apply(await put(BLANK_ACCOUNT).then(() => plan(ACCOUNT)));
+    const { metadata, automountServiceAccountToken } = await read(ACCOUNT);
+    // The tokens of the Pods that have started since name the new UID.
+    assert.deepEqual([automountServiceAccountToken, metadata.uid], [false, "new"]);
+  });
+}
+
+test("objects whose marks are hidden by encryption get their bytes from before the namespace's deletion", async () => {
+  const keys = ["early", "late", "untouched"].map((name) => `secrets/shop/${name}`);
+  const sealed = (text: string): string => `k8s:enc:kms:v2:a:${text}`;
+  await put({ ...OWNERS, ...Object.fromEntries(keys.map((key) => [key, sealed("clean")])) });
+  await mark(SHOP);
+  await remove(SET);
+  await put({ [keys[0]!]: sealed("marked") });
+  await apply(await plan(), () => put({ [keys[1]!]: sealed("marked") }));
+  const stored = await Promise.all(keys.map(async (key) => (await client.get(`/registry/${key}`))!));
+  assert.deepEqual(
+    stored.map(({ value, version }) => [value, version]),
+    [3, 3, 1].map((version) => [sealed("clean"), version]),
+  );
+});

@@ -5,7 +5,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { without } from "../../kubernetes/document.ts";
 import { parseObjectKey } from "../../kubernetes/object-key.ts";
-import { isSuccessor } from "../rewind/effects.ts";
+import { isPlaceholder, isSuccessor } from "../rewind/effects.ts";
 import { type Plan, planWanted } from "../rewind/plan.ts";
 import { omissionReason, PRESENT_REASON } from "../rewind/present.ts";
 import { copyOf, readKeys, readObjects } from "../rewind/read-keys.ts";
@@ -119,7 +119,9 @@ export async function planItems(options: ItemOptions, search: Search, choice: Ch
   if (replaced.length > 0)
     warnings.push(`${replaced.length} object(s) were created again with other contents, such as ${replaced[0]}`);
   const successors = [...live.values()].filter((each) => each.uid !== deleted.get(each.key)!.uid || !each.isReadable);
-  const again = successors.map(({ key }) => members.get(key)!);
+  const again = successors
+    .filter((each) => !isPlaceholder(each, deleted.get(each.key)!))
+    .map(({ key }) => members.get(key)!);
   return {
     ...plan,
     existing: existing.size,
@@ -228,7 +230,7 @@ async function readExisting(
 
 /** True if the live object is another one, and differs in more than what Kubernetes fills in. */
 function isReplaced(deleted: StoredObject, now: StoredObject): boolean {
-  if (!isSuccessor(now, deleted) || isIrreplaceable(deleted)) return false;
+  if (!isSuccessor(now, deleted) || isIrreplaceable(deleted) || isPlaceholder(now, deleted)) return false;
   const [before, after] = [deleted, now].map((each) => without(without(documentOf(each)!, ["metadata"]), ["status"]));
   return !isDeepStrictEqual(before, after);
 }
@@ -246,7 +248,7 @@ function recreationWarnings(again: readonly Lifetime[], { items }: Plan): string
   const hidden = again.filter(({ isEncrypted }) => isEncrypted);
   if (hidden.length > 0)
     warnings.push(
-      `${hidden.length} encrypted object(s) exist again, perhaps with other data, such as ${hidden[0]!.key}`,
+      `${hidden.length} encrypted object(s) exist again, perhaps with other data or marked for deletion, such as ${hidden[0]!.key}`,
     );
   return warnings;
 }

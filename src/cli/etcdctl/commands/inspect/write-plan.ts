@@ -50,6 +50,7 @@ export class PlanPrinter {
   readonly #flags: FlagSet;
   readonly #isJson: boolean;
   readonly #skipped = new SkippedCounts();
+  #hasCancelled = false;
 
   constructor(inspection: Inspection, flags: FlagSet, format: string) {
     this.#inspection = inspection;
@@ -59,6 +60,7 @@ export class PlanPrinter {
 
   item(item: PlanItem): void {
     const { action, note, reason = note, key } = item;
+    this.#hasCancelled ||= action === "change" && item.wanted.cancels === true;
     const showsValues = action !== "skip" && action !== "refuse" && !this.#flags.bool("keys-only");
     if (this.#isJson) {
       const [before, after] = showsValues
@@ -90,8 +92,13 @@ export class PlanPrinter {
     write: (options: ApplyOptions) => Promise<WriteResult>,
   ): Promise<void> {
     if (this.#flags.bool("yes")) {
-      if (undo !== undefined && !this.#isJson)
-        this.#inspection.print(`This undoes it, and all later changes to the selection:\n  ${undo}\n`);
+      if (undo !== undefined && !this.#isJson) {
+        const limit = `It needs revision ${clusterRevision} in the history or a backup`;
+        const exception = this.#hasCancelled ? ", and does not repeat the deletions that are cancelled here" : "";
+        this.#inspection.print(
+          `This undoes it, and all later changes to the selection. ${limit}${exception}:\n  ${undo}\n`,
+        );
+      }
       const result = await write(applyOptions(this.#inspection, this.#flags));
       const text = `Wrote ${result.written} key(s) in ${result.transactions} transaction(s).\n`;
       this.#inspection.print(this.#isJson ? jsonLine(result) : text);
