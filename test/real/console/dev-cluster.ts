@@ -168,8 +168,7 @@ async function undeleteFromBackup(ui: ConsolePage, { folder, bin }: Scenario): P
   await ui.labelled("Selected moment").getByRole("button", { name: "Undelete" }).click();
   await ui.labelled("Prefix to restore").fill("/registry/secrets/shop/");
   await ui.button("Restore 4 keys").click();
-  // The restored objects have new UIDs.
-  await ui.sees("0 removed4 changed");
+  await ui.sees("0 removed0 changed0 added");
 }
 
 async function revertFromBackup(ui: ConsolePage, { url, printed }: ConsoleProcess): Promise<void> {
