@@ -53,12 +53,13 @@ async function filledMember(
 }
 
 async function untilSteady(counted: () => Promise<Counted>): Promise<void> {
-  let last = "";
   await until(async () => {
+    const before = await counted();
     await sleep(200);
-    const before = last;
-    last = JSON.stringify(await counted());
-    return last === before;
+    const after = await counted();
+    // A watch that waits for memory is refused again every 250 ms.
+    const isQuiet = after.refusals <= before.refusals + 1;
+    return isQuiet && after.bytes === before.bytes && after.closed_connections === before.closed_connections;
   });
 }
 
