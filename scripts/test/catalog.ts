@@ -8,7 +8,7 @@ import { readRepositoryFile, repository } from "../../test/support/repository.ts
 import { readDurations } from "./durations.ts";
 
 /** `npm test` leaves a file that takes longer than this to the gate. */
-export const QUICK_SECONDS_MAX = 5;
+export const QUICK_SECONDS_MAX = 3;
 
 /** These folders of test/ are outside the gate, as is each file named `*-drill.test.ts`. */
 export const EXTENDED_FOLDERS = ["applications", "upgrade", "release", "cluster"] as const;
