@@ -101,6 +101,7 @@ export async function planImport(
   }
   const objects = await planWanted(state.all(), {
     cluster,
+    clusterRevision: tally.clusterRevision,
     roots,
     signal,
     onProgress,

@@ -19,7 +19,7 @@ export interface LiveOptions extends Omit<ScanOptions, "revision"> {
   readonly roots: readonly string[];
 }
 
-/** Reads the newest revision of a cluster, and lists its keys at most once. */
+/** Reads a cluster, and lists its keys at most once. */
 export class LiveReader {
   readonly cluster: Source;
   readonly options: LiveOptions;

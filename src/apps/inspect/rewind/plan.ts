@@ -4,6 +4,7 @@
  * paused. It writes nothing: apply.ts does.
  */
 import { randomUUID } from "node:crypto";
+import { pinnedSource } from "../source/pinned-source.ts";
 import type { Source } from "../source/source.ts";
 import type { CheckOptions, LiveState } from "./checks.ts";
 import { type Pause, pausesFor } from "./controller-lease.ts";
@@ -18,6 +19,8 @@ import { warningsFor } from "./warnings.ts";
 export interface PlanOptions extends LiveOptions, Omit<CheckOptions, "newUid"> {
   /** The live cluster. If undefined, all keys count as missing, and the plan must not be applied. */
   readonly cluster: Source | undefined;
+  /** The cluster's revision that the command has compared with, to say what it wants. */
+  readonly clusterRevision: number;
   readonly earlier?: Earlier | undefined;
   /** True if the user says that the controller manager is stopped, or has restarted since the deletion. */
   readonly isRestarted?: boolean | undefined;
@@ -37,13 +40,23 @@ export interface Plan {
 export const EMPTY_PLAN: Plan = { items: [], live: new Map(), pauses: [], warnings: [], again: async () => EMPTY_PLAN };
 
 export async function planWanted(asked: readonly Wanted[], options: PlanOptions): Promise<Plan> {
-  const { cluster, earlier } = options;
+  const { cluster, clusterRevision, earlier } = options;
   if (cluster === undefined) return await planOf(asked, undefined, options);
-  const reader = new LiveReader(cluster, options);
+  // At a later revision, what a deletion has taken since the command looked would be neither asked for nor a survivor.
+  const reader = new LiveReader(pinnedSource(cluster, clusterRevision), options);
   const current = await reader.objects(keysOf(asked));
-  const wanted = await withSurvivors(reader, asked, { current, earlier });
-  for (const [key, object] of await reader.objects(keysOf(wanted.slice(asked.length)))) current.set(key, object);
-  return await planOf(wanted, await reader.state(wanted, current), options);
+  return await planNow(await withSurvivors(reader, asked, { current, earlier }), options);
+}
+
+async function planNow(wanted: readonly Wanted[], options: PlanOptions): Promise<Plan> {
+  const reader = new LiveReader(options.cluster!, options);
+  const current = await reader.objects(keysOf(wanted));
+  // Controllers may have marked more objects since.
+  const renewed = wanted.map((each) => {
+    const live = current.get(each.object.key);
+    return live?.isTerminating && live.uid === each.object.uid ? { ...each, cancels: true } : each;
+  });
+  return await planOf(renewed, await reader.state(renewed, current), options);
 }
 
 function keysOf(wanted: readonly Wanted[]): string[] {
@@ -58,15 +71,6 @@ async function planOf(wanted: readonly Wanted[], state: LiveState | undefined, o
     live: state?.objects ?? new Map(),
     pauses: cluster === undefined || isRestarted ? [] : await pausesFor(cluster, pauseCauses(items), { signal }),
     warnings: warningsFor(items, state),
-    async again() {
-      const reader = new LiveReader(cluster!, options);
-      const current = await reader.objects(keysOf(wanted));
-      // Controllers may have marked more objects since.
-      const renewed = wanted.map((each) => {
-        const live = current.get(each.object.key);
-        return live?.isTerminating && live.uid === each.object.uid ? { ...each, cancels: true } : each;
-      });
-      return await planOf(renewed, await reader.state(renewed, current), options);
-    },
+    again: () => planNow(wanted, options),
   };
 }

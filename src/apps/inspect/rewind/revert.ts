@@ -81,6 +81,7 @@ export async function planRevert(options: RevertOptions): Promise<RevertPlan> {
   const plan = await planWanted(wanted, {
     ...place,
     cluster,
+    clusterRevision,
     deletesNew,
     isRestarted: options.isRestarted,
     sourceDamage: source.damage,

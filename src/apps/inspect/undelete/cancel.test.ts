@@ -5,13 +5,18 @@ import { jsonValue, ownedBy } from "../../../../test/support/kubernetes-values.t
 import { refusalsOf, undeleteStage } from "../../../../test/support/undelete-stage.ts";
 import { LEASE, leaseValue, WaitingClock } from "../../../../test/support/waiting-clock.ts";
 import { applyPlan } from "../rewind/apply.ts";
+import type { Plan } from "../rewind/plan.ts";
+import { planRevert } from "../rewind/revert.ts";
+import { ClusterSource } from "../source/cluster-source.ts";
+import { prefixSpan } from "../source/key-span.ts";
+import type { Entry } from "../source/source.ts";
 import { manifestsOf } from "./manifests.ts";
 import type { UndeletePlan } from "./plan.ts";
 
 const { client, put, remove, mark, read, compact, plan } = await undeleteStage();
 beforeEach(() => put({ [LEASE]: leaseValue("leader") }));
 /** Runs one of the steps in each second of the wait for the controllers. */
-const apply = (planned: UndeletePlan, ...steps: (() => Promise<void>)[]): Promise<unknown> =>
+const apply = (planned: Plan, ...steps: (() => Promise<void>)[]): Promise<unknown> =>
   applyPlan(client, planned, { clock: new WaitingClock(steps) });
 const states = (...keys: string[]): Promise<string[]> =>
   Promise.all(
@@ -249,3 +254,27 @@ test("objects whose marks are hidden by encryption get their bytes from before t
     [3, 3, 1].map((version) => [sealed("clean"), version]),
   );
 });
+
+for (const command of ["undelete", "revert"]) {
+  test(`${command} brings back what the controllers take at any moment while it plans`, async () => {
+    const revision = await put(OWNERS).then(async () => (await client.put("/elsewhere", "")).header.revision);
+    for (let readsBefore = 0, isTaken = true; isTaken; readsBefore++) {
+      await mark(SHOP);
+      let reads = 0;
+      isTaken = false;
+      const cluster = new (class extends ClusterSource {
+        override async *entries(...args: Parameters<ClusterSource["entries"]>): AsyncIterable<Entry> {
+          if (reads++ === readsBefore) await remove(DB).then(() => (isTaken = true));
+          yield* super.entries(...args);
+        }
+      })(client);
+      const options = { source: cluster, cluster, revision, roots: ["/registry/"] };
+      const planned = await (command === "undelete"
+        ? plan(undefined, options)
+        : planRevert({ ...options, span: prefixSpan("/registry/") }));
+      assert.equal(refusalsOf(planned), "", `after ${readsBefore} reads`);
+      await apply(planned);
+      assert.deepEqual(await states(SHOP, DB, SET), ["live", "live", "live"], `after ${readsBefore} reads`);
+    }
+  });
+}

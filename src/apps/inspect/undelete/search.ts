@@ -50,8 +50,9 @@ export interface Search {
   readonly target: Target;
   /** The ranges that were searched. */
   readonly spans: readonly KeySpan[];
-  /** The cluster's keys in those ranges. */
+  /** The cluster's keys in those ranges, at `currentRevision`. */
   readonly current: CurrentKeys;
+  readonly currentRevision: number;
   /** How many of them the selection includes, whatever their labels. */
   readonly selectedCount: number;
   readonly newestRevision: number;
@@ -100,6 +101,7 @@ export async function searchHistory(options: SearchOptions): Promise<Search> {
       target,
       spans,
       current,
+      currentRevision,
       selectedCount,
       newestRevision,
       oldestRevision,

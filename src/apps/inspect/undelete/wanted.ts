@@ -13,6 +13,7 @@ import { isContainer, isIrreplaceable, NAMESPACES } from "../rewind/resources.ts
 import { hasNamespaceFinalizer } from "../rewind/revival.ts";
 import { documentOf, type StoredObject, storedObject } from "../rewind/stored-object.ts";
 import { isWritten, type Wanted } from "../rewind/wanted.ts";
+import { pinnedSource } from "../source/pinned-source.ts";
 import type { Source } from "../source/source.ts";
 import { type Choice, isNamed } from "./choice.ts";
 import { mayOwnHidden } from "./deletions.ts";
@@ -34,8 +35,9 @@ export interface ItemOptions extends SearchOptions {
 }
 
 export async function planItems(options: ItemOptions, search: Search, choice: Choice): Promise<PlannedItems> {
-  const { source, cluster, roots, signal, onProgress, isRestarted } = options;
-  const { spans, current } = search;
+  const { source, roots, signal, onProgress, isRestarted } = options;
+  const { spans, current, currentRevision } = search;
+  const cluster = options.cluster && pinnedSource(options.cluster, currentRevision);
   const { revision, target } = choice;
   const members = new Map([...choice.members.lifetimes, ...choice.members.suspects].map((each) => [each.key, each]));
   const exists = (key: string): boolean => cluster !== undefined && current.has(key);
@@ -49,7 +51,7 @@ export async function planItems(options: ItemOptions, search: Search, choice: Ch
     revision,
   );
   const live = await read(cluster, deleted.keys().filter(exists));
-  const { existing, terminating } = await readExisting(options, search, choice);
+  const { existing, terminating } = await readExisting({ ...options, cluster }, search, choice);
   const warnings: string[] = [];
 
   // If nothing is missing, the user may have come for the old contents of what was created again.
@@ -108,7 +110,9 @@ export async function planItems(options: ItemOptions, search: Search, choice: Ch
     byKey.set(object.key, { ...(byKey.get(object.key) ?? { object, goal: "exists" }), references });
 
   const plan = await planWanted([...byKey.values()], {
-    ...{ cluster, roots, signal, onProgress, isRestarted },
+    ...{ roots, signal, onProgress, isRestarted },
+    cluster: options.cluster,
+    clusterRevision: currentRevision,
     sourceDamage: source.damage,
     earlier: members.size === 0 ? undefined : (keys) => read(source, keys, revision),
   });
