@@ -272,6 +272,8 @@ for (const command of ["undelete", "revert"]) {
       const planned = await (command === "undelete"
         ? plan(undefined, options)
         : planRevert({ ...options, span: prefixSpan("/registry/") }));
+      // The next plan is made when the controllers have stopped.
+      reads = Number.POSITIVE_INFINITY;
       assert.equal(refusalsOf(planned), "", `after ${readsBefore} reads`);
       await apply(planned);
       assert.deepEqual(await states(SHOP, DB, SET), ["live", "live", "live"], `after ${readsBefore} reads`);
