@@ -11,6 +11,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { jsonValue, TERMINATING } from "../test/support/kubernetes-values.ts";
+import { LEASE, leaseValue } from "../test/support/waiting-clock.ts";
 import { cpuSeconds } from "./figures.ts";
 import { NAMESPACES, withLargeCluster } from "./large-cluster.ts";
 import { commandCpuSeconds, timedEtcdctl } from "./timed-etcdctl.ts";
@@ -30,6 +31,7 @@ await withLargeCluster({ objects, bytes: Number(values.bytes), namespaceOf }, as
   const putNamespace = (name: string, metadata = {}): Promise<{ header: { revision: number } }> =>
     client.put(`/registry/namespaces/${name}`, jsonValue(`Namespace/${name}`, metadata));
   await putNamespace("shop");
+  await client.put(`/registry/${LEASE}`, leaseValue("leader"));
   const { revision } = (await putNamespace("kube-system")).header;
   await putNamespace("shop", TERMINATING);
   for (let at = 0; at < deleted; at += 100)
